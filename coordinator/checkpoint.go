@@ -197,6 +197,7 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 		m.drained = append(m.drained, j)
 	}
 	if first {
+		m.subsumeSharers(j)
 		m.settleOrigin(j)
 		m.dropEarlierRuns(j)
 	}

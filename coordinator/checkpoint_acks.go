@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -64,7 +65,7 @@ func (m *Machine) applyAckPart(c *internalv1.AckPart) *internalv1.CommandResult 
 	e := checkTotal(ref.Job, c.Handles)
 	joined := joinHandles(p.Handles, c.Handles)
 	if e == nil {
-		e = checkSize(ref, joined)
+		e = m.checkSize(ref, joined)
 	}
 	if e != nil {
 		return m.answer(ref.Subtask, e)
@@ -102,7 +103,7 @@ func dropParts(j jobState, which func(*internalv1.AckParts) bool) {
 }
 
 // takeHandles puts the parts and the handles of an ack together and judges them.
-func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, last []*holdfastv1.StateHandle, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
+func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, last []*holdfastv1.StateHandle, base uint64, runs []*internalv1.HandleRun) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
 	p := partsOf(ref.Job, ref.Subtask.Id, checkpoint)
 	if p.GetParts() != parts {
 		return nil, partsMissing(p.GetParts(), parts)
@@ -111,11 +112,14 @@ func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, l
 		return nil, e
 	}
 	all := joinHandles(p.GetHandles(), last)
-	shared, e := baseHandles(ref, base)
+	shared, e := m.baseHandles(ref, base)
+	if e == nil && len(runs) > 0 && m.Has(feature.SharedFiles) {
+		all, e = expandHandles(all, runs, BackendParts(shared))
+	}
 	if e != nil {
 		return nil, e
 	}
-	if e := checkHandles(ref, checkpoint, all, shared); e != nil {
+	if e := m.checkHandles(ref, checkpoint, all, shared); e != nil {
 		return nil, e
 	}
 	if e := checkUnion(ref, all); e != nil {
@@ -127,9 +131,12 @@ func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, l
 }
 
 // baseHandles returns what the ack of a subtask in a base named.
-func baseHandles(ref SubtaskRef, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
+func (m *Machine) baseHandles(ref SubtaskRef, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
 	if base == 0 {
 		return nil, nil
+	}
+	if id, handles := m.firstBase(ref.Job); id == base {
+		return handles, nil
 	}
 	for _, c := range ref.Job.History {
 		if c.Id == base && c.Retained {
@@ -159,9 +166,12 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 	if HasAcked(ref.Job.Pending, c.SubtaskId) {
 		return m.answer(ref.Subtask, fenced(ref.Subtask)) // as it finished
 	}
-	handles, e := m.takeHandles(ref, c.CheckpointId, c.Parts, c.Handles, c.BaseCheckpointId)
+	handles, e := m.takeHandles(ref, c.CheckpointId, c.Parts, c.Handles, c.BaseCheckpointId, c.Runs)
 	if e != nil {
 		return m.answer(ref.Subtask, e)
+	}
+	if m.Has(feature.SharedFiles) && sharesFiles(ref.Job) {
+		ref.Subtask.AckNodeId = ref.Subtask.NodeId
 	}
 	res := m.answer(ref.Subtask, nil)
 	m.addAck(ref, &holdfastv1.SubtaskAck{
@@ -184,7 +194,7 @@ func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finis
 	if ref.Subtask.Loading {
 		return m.answer(ref.Subtask, stillLoading())
 	}
-	handles, e := m.takeHandles(ref, 0, c.Parts, c.Handles, c.BaseCheckpointId)
+	handles, e := m.takeHandles(ref, 0, c.Parts, c.Handles, c.BaseCheckpointId, nil)
 	if e != nil {
 		return m.answer(ref.Subtask, e)
 	}

@@ -174,7 +174,7 @@ func TestAck_Bounds(t *testing.T) {
 	}
 	l.Must(Abort("job", n))
 	n = l.Must(Begin("job")).CheckpointId
-	many := make([]*holdfastv1.StateHandle, MaxHandles+1)
+	many := make([]*holdfastv1.StateHandle, maxHandlesBefore+1)
 	for i := range many {
 		many[i] = inline("x", 0)
 	}

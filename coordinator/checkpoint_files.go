@@ -6,12 +6,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Bounds of what one subtask names in one checkpoint.
 const (
-	MaxHandles = 4096
+	MaxHandles = 16384
+	// maxHandlesBefore holds until the cluster has feature.SharedFiles.
+	maxHandlesBefore = 4096
 	// MaxInlineBytes is the most bytes that the handles of a snapshot may hold inline, as in Flink's jobmanager storage.
 	MaxInlineBytes = 5 << 20
 	// maxJobInline bounds the bytes that all checkpoints of a job have inline, so that
@@ -31,7 +34,7 @@ const SharedDir = "shared/"
 func CheckpointDir(id uint64) string { return fmt.Sprintf("chk-%d/", id) }
 
 // FilePrefix returns the prefix of the base name of every file that an attempt writes for a checkpoint; checkpoint 0 stands for a subtask's
-// final state. The prefix keeps attempts from writing the same file, and shows in a listing what each file was for. It includes the subtask
+// final state and for early uploads. The prefix keeps attempts from writing the same file, and shows in a listing what each file was for. It includes the subtask
 // because one Assign gives several subtasks the same token.
 func FilePrefix(token, checkpoint, subtask uint64) string {
 	return fmt.Sprintf("%d-%d-%d-", token, checkpoint, subtask)
@@ -57,8 +60,8 @@ func parseFile(name string) (token, checkpoint, subtask uint64, ok bool) {
 // the checkpoint and the subtask in their names, and files that are shared are named
 // by base too, the ack of the same subtask in a checkpoint that is retained
 // (invariant 12).
-func checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1.StateHandle) *holdfastv1.Error {
-	if e := checkSize(ref, handles); e != nil {
+func (m *Machine) checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1.StateHandle) *holdfastv1.Error {
+	if e := m.checkSize(ref, handles); e != nil {
 		return e
 	}
 	shared := sharedFiles(base)
@@ -74,6 +77,8 @@ func checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1
 			why = "a file has a SHA-256 and nothing inline"
 		case h.Shared && !namedBy(shared, h):
 			why = "the base does not name this file, with this size and hash"
+		case !h.Shared && m.Has(feature.SharedFiles) && checkNewFile(h.File, 0, FilePrefix(ref.Subtask.FencingToken, 0, ref.Subtask.Id)) == "":
+			// an early upload (rule F10)
 		case !h.Shared:
 			why = checkNewFile(h.File, checkpoint, FilePrefix(ref.Subtask.FencingToken, checkpoint, ref.Subtask.Id))
 		}
@@ -84,13 +89,16 @@ func checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1
 	return nil
 }
 
-func checkSize(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
-	inline := inlineBytes(handles)
+func (m *Machine) checkSize(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
+	inline, most := inlineBytes(handles), maxHandlesBefore
+	if m.Has(feature.SharedFiles) {
+		most = MaxHandles
+	}
 	where := fmt.Sprintf("subtask %d of %q", ref.Subtask.Index, ref.Vertex.OperatorUid)
 	switch {
-	case len(handles) > MaxHandles:
+	case len(handles) > most:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE,
-			fmt.Sprintf("the snapshot of %s has %d parts, at most %d are allowed", where, len(handles), MaxHandles), "limit", fmt.Sprint(MaxHandles))
+			fmt.Sprintf("the snapshot of %s has %d parts, at most %d are allowed", where, len(handles), most), "limit", fmt.Sprint(most))
 	case inline > MaxInlineBytes:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE,
 			fmt.Sprintf("the snapshot of %s has %d bytes in the log, at most %d are allowed; set a directory (execution.checkpointing.dir) and leave the checkpoint storage jobmanager", where, inline, MaxInlineBytes),

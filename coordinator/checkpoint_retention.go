@@ -3,7 +3,6 @@ package coordinator
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
@@ -42,7 +41,7 @@ func pinned(c *holdfastv1.Checkpoint) bool {
 func (m *Machine) release(j jobState, c *holdfastv1.Checkpoint) {
 	m.endRetention(j, c)
 	if j.Spec.Checkpoint.Directory != "" {
-		addDeletions(j, c)
+		addDeletions(j, c, m.neededInDirectory(j))
 		releaseOutput(j)
 	}
 	dropHandles(c)
@@ -51,8 +50,7 @@ func (m *Machine) release(j jobState, c *holdfastv1.Checkpoint) {
 
 // addDeletions decides the deletion of what a checkpoint had for itself: its
 // directory, and the shared files that nothing else needs.
-func addDeletions(j jobState, c *holdfastv1.Checkpoint) {
-	needed := neededFiles(j)
+func addDeletions(j jobState, c *holdfastv1.Checkpoint, needed map[string]bool) {
 	l := newDeletionList(j)
 	for _, a := range c.Acks {
 		for _, h := range a.Handles {
@@ -87,10 +85,9 @@ func (l *deletionList) add(file string) {
 	}
 }
 
-// neededFiles are those that retained checkpoints and finished subtasks name, and output
+// neededFiles adds the files that retained checkpoints and finished subtasks name, and output
 // that is not published or whose unit a manifest names. What acks of the pending one share is among them: its base is retained.
-func neededFiles(j jobState) map[string]bool {
-	needed := map[string]bool{}
+func neededFiles(j jobState, needed map[string]bool) {
 	add := func(hs []*holdfastv1.StateHandle) {
 		for _, h := range hs {
 			needed[h.File] = true
@@ -108,7 +105,6 @@ func neededFiles(j jobState) map[string]bool {
 	}
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { add(st.FinishedHandles) })
 	outputFiles(j, needed)
-	return needed
 }
 
 // dropHandles leaves of a checkpoint what people look at.
@@ -145,6 +141,9 @@ func (m *Machine) applyFilesDeleted(c *internalv1.FilesDeleted) *internalv1.Comm
 // keepsCheckpoints reports whether the checkpoints of a job that has ended stay, as
 // Flink's retention has it: never those of a job that came to its own end.
 func keepsCheckpoints(j jobState) bool {
+	if j.CheckpointsSubsumed {
+		return false
+	}
 	switch j.Spec.Checkpoint.GetRetention() {
 	case holdfastv1.CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION:
 		return j.Status != holdfastv1.JobStatus_JOB_STATUS_FINISHED
@@ -157,6 +156,10 @@ func keepsCheckpoints(j jobState) bool {
 // settleEnded decides what of a job that has ended goes, and again whenever
 // something of it was written: what a person was promised is written first.
 func (m *Machine) settleEnded(j jobState) {
+	if j.SharedDirectoryId != "" {
+		m.settleShared(j)
+		return
+	}
 	keep, needed := keepsCheckpoints(j), m.stateNeeded(j)
 	kept, waits := 0, needed
 	for _, c := range j.History {
@@ -197,6 +200,9 @@ func (m *Machine) settleEnded(j jobState) {
 // directoryGoes reports whether the directory of a job that has ended is to be deleted, now
 // or once its output is published.
 func (m *Machine) directoryGoes(j jobState) bool {
+	if j.SharedDirectoryId != "" {
+		return !retainsForUser(j) || m.directoryInUse(j)
+	}
 	return j.DeleteDirectory || (outputWaits(j) || m.stateNeeded(j)) && (!keepsCheckpoints(j) || len(kept(j)) == 0)
 }
 
@@ -222,7 +228,8 @@ func (m *Machine) trimEnded() {
 		}
 	}
 	forgettable := func(j jobState) bool {
-		return Ended(j.Status) && !outputWaits(j) && !j.StateKept && !origins[j.JobId]
+		protects := j.SharedDirectoryId != "" && retainsForUser(j) && len(m.sharers(j)) > 1 // else the others would delete its files
+		return Ended(j.Status) && !outputWaits(j) && !j.StateKept && !origins[j.JobId] && !protects
 	}
 	for _, j := range m.jobs {
 		if forgettable(j) {
@@ -269,67 +276,6 @@ func (m *Machine) endRetention(j jobState, c *holdfastv1.Checkpoint) {
 	m.dropVersion(j, c.Id)
 }
 
-// Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are relative to
-// that directory. Any node may delete the result, however far behind its log is; the age only spares uploads that are about to fail.
-func (m *Machine) Orphans(jobID string, files []string) []string {
-	j := m.byID[jobID]
-	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
-		return nil // what is kept is in the metadata, and not remembered here
-	}
-	needed := neededFiles(j)
-	var out []string
-	for _, f := range files {
-		if m.orphan(j, f, needed) {
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-func (m *Machine) orphan(j jobState, file string, needed map[string]bool) bool {
-	if !strings.HasPrefix(file, SharedDir) {
-		n, ok := checkpointOf(file)
-		return ok && decided(j, n) && !remembered(j, n).GetRetained()
-	}
-	token, checkpoint, subtask, ok := parseFile(file)
-	if !ok || checkpoint != 0 && !decided(j, checkpoint) {
-		return false
-	}
-	if checkpoint == 0 {
-		st := m.bySubtask[subtask].Subtask
-		if st == nil || token >= st.FencingToken && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
-			return false
-		}
-	}
-	return !needed[file] && !packMayCome(j, file)
-}
-
-// OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so the caller
-// reads the manifests and passes them in named. No file is still being written, whatever its name says.
-func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
-	j := m.byID[jobID]
-	if j == nil || !keepsDirectory(j) {
-		return nil
-	}
-	var out []string
-	for _, f := range files {
-		n, own := checkpointOf(f)
-		_, _, _, upload := parseFile(f)
-		switch {
-		case named[f]:
-		case own && !remembered(j, n).GetRetained(), upload && (own || strings.HasPrefix(f, SharedDir)):
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// keepsDirectory reports whether a job has ended and keeps checkpoints, all with their
-// manifests, and nothing of it is still to be written or deleted.
-func keepsDirectory(j jobState) bool {
-	return Ended(j.Status) && keepsCheckpoints(j) && !outstanding(j) && len(kept(j)) > 0
-}
-
 // kept returns the checkpoints that are retained.
 func kept(j jobState) (ids []uint64) {
 	for _, c := range j.History {
@@ -338,43 +284,4 @@ func kept(j jobState) (ids []uint64) {
 		}
 	}
 	return ids
-}
-
-// decided reports whether nothing is written for a checkpoint any more.
-func decided(j jobState, id uint64) bool { return id < j.NextCheckpointId && id != j.Pending.GetId() }
-
-// checkpointOf reads the checkpoint in whose directory a file is.
-func checkpointOf(file string) (id uint64, ok bool) {
-	dir, _, _ := strings.Cut(file, "/")
-	id, err := strconv.ParseUint(strings.TrimPrefix(dir, "chk-"), 10, 64)
-	return id, err == nil && CheckpointDir(id) == dir+"/"
-}
-
-// JobDirectory is where a job keeps its checkpoints.
-type JobDirectory struct {
-	JobID string
-	// Directory is that of the job's specification; below it the job has <job id>.
-	Directory string
-	// TimeoutMs is how long a checkpoint may take: files that are younger may be of an
-	// upload that goes on.
-	TimeoutMs uint64
-	// Kept are the checkpoints of a job that has ended; nil: the job goes on.
-	Kept []uint64
-}
-
-// JobDirectories lists the directories of running jobs, and of ended jobs that keep checkpoints.
-func (m *Machine) JobDirectories() []JobDirectory {
-	var out []JobDirectory
-	for _, j := range m.jobs {
-		d := JobDirectory{JobID: j.JobId, Directory: j.Spec.Checkpoint.GetDirectory(), TimeoutMs: j.Spec.Checkpoint.GetTimeoutMs()}
-		switch {
-		case d.Directory == "":
-		case !Ended(j.Status):
-			out = append(out, d)
-		case keepsDirectory(j):
-			d.Kept = kept(j)
-			out = append(out, d)
-		}
-	}
-	return out
 }

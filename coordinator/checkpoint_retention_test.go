@@ -49,12 +49,12 @@ func TestSubsume_DeletionsAreInOrder(t *testing.T) {
 		{Handles: []*holdfastv1.StateHandle{file("shared/c", false), file("shared/b", false), inline("i", 1, 1)}},
 		{Handles: []*holdfastv1.StateHandle{file("shared/a", false), file("shared/c", false), file("chk-2/own", false)}},
 	}}
-	addDeletions(j, c)
-	addDeletions(j, c)
+	addDeletions(j, c, nil)
+	addDeletions(j, c, nil)
 	if want := []string{"shared/b", "chk-1/", "shared/c", "shared/a", "chk-2/"}; !slices.Equal(j.Deletions, want) {
 		t.Fatalf("got %v, want %v", j.Deletions, want)
 	}
-	addDeletions(j, manyFiles(MaxDeletions))
+	addDeletions(j, manyFiles(MaxDeletions), nil)
 	if n := len(j.Deletions); n != MaxDeletions {
 		t.Fatalf("%d files wait, the bound is %d", n, MaxDeletions)
 	}
@@ -72,7 +72,7 @@ func manyFiles(n int) *holdfastv1.Checkpoint {
 func BenchmarkSubsume_ManyFiles(b *testing.B) {
 	c := manyFiles(MaxDeletions)
 	for b.Loop() {
-		addDeletions(&internalv1.Job{Spec: OnDisk(CounterSpec("count"))}, c)
+		addDeletions(&internalv1.Job{Spec: OnDisk(CounterSpec("count"))}, c, nil)
 	}
 }
 

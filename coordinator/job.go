@@ -314,6 +314,10 @@ func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, 
 	}
 	m.settleEnded(j)
 	m.settleOrigin(j)
+	if before := m.byID[j.ReplacesJobId]; before != nil && before.ReplacedByJobId == j.JobId && len(kept(before)) > 0 && m.Has(feature.SharedFiles) {
+		m.settleEnded(before) // it was kept for a rollback, even if j did not start from it
+		m.touch(before)
+	}
 	m.touch(j)
 	m.handsOver = append(m.handsOver, j)
 }

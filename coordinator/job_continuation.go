@@ -37,8 +37,8 @@ func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 		r.CheckpointId, r.From.CheckpointId = c.Id, c.Id
 	}
 	r.JobId, r.Sinks = j.JobId, snapshotSinks(j, r.CheckpointId)
-	if dir := j.Spec.Checkpoint.GetDirectory(); dir != "" {
-		r.BaseUrl = dir + "/" + j.JobId
+	if j.Spec.Checkpoint.GetDirectory() != "" {
+		r.BaseUrl = directoryURL(j)
 	}
 	r.Positions = continuedPositions(j, c)
 	if c != nil {
@@ -122,6 +122,7 @@ func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 	}
 	own := j.Sinks
 	j.Sinks, j.Restore, j.NextCheckpointId = nil, withoutSinks(r), r.CheckpointId+1
+	m.joinDirectory(j, from)
 	if from.LatestCompleted == 0 || r.CheckpointId == from.LatestCompleted {
 		j.AcceptedGaps = slices.Clone(from.AcceptedGaps)
 	}

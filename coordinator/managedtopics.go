@@ -80,7 +80,7 @@ func (m *Machine) settleTopics(j jobState) {
 	}
 	j.TopicsSettled = true
 	j.DeleteTopics = !j.SavepointMade && j.NamedSavepoint == "" && j.Restore.GetFrom().GetPath() == "" && !slices.ContainsFunc(m.jobs, func(x jobState) bool {
-		alive := !Ended(x.Status) || outputWaits(x) || m.stateNeeded(x) || keepsCheckpoints(x) && len(kept(x)) > 0
+		alive := !Ended(x.Status) || outputWaits(x) || m.stateNeeded(x) || retainsForUser(x)
 		return x != j && alive && sharesTopic(x, topics)
 	})
 }

@@ -155,7 +155,7 @@ func baseURL(j jobState, s sinkState) string {
 	case j.Spec.Checkpoint.GetDirectory() == "":
 		return ""
 	}
-	return j.Spec.Checkpoint.Directory + "/" + j.JobId
+	return directoryURL(j)
 }
 
 // snapshotSinks returns what the manifest of a completed checkpoint names of the job's output:

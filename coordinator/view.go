@@ -20,6 +20,8 @@ type SubtaskView struct {
 	LastSeq               uint64
 	Refusal               *holdfastv1.Error
 	SessionID, InstanceID string
+	// DirectoryID names the job's directory below its checkpoint directory.
+	DirectoryID string
 	// NodeID is the node that has the attempt.
 	NodeID             string
 	CheckpointsEnabled bool
@@ -100,7 +102,7 @@ func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
 	}
 	j, st := ref.Job, ref.Subtask
 	v := SubtaskView{
-		ID: st.Id, JobID: j.JobId, JobStatus: j.Status, Status: st.Status, Attempt: st.Attempt, Token: st.FencingToken,
+		ID: st.Id, JobID: j.JobId, DirectoryID: directoryID(j), JobStatus: j.Status, Status: st.Status, Attempt: st.Attempt, Token: st.FencingToken,
 		LastSeq: st.LastSeq, Refusal: st.Refusal, SessionID: st.SessionId, InstanceID: st.InstanceId, NodeID: st.NodeId,
 		CheckpointsEnabled: CheckpointsEnabled(j), AtLeastOnce: atLeastOnce(j), LatestCompleted: j.LatestCompleted, LastAborted: st.LastAborted,
 		Backend: j.Spec.StateBackend.GetName(), OnHost: OnHost(j), RestoredCheckpoint: st.RestoredCheckpoint,

@@ -79,7 +79,10 @@ func (m *Machine) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.State
 		return 0, nil
 	}
 	c := completedCheckpoint(ref.Job)
-	if c == nil || !c.Retained {
+	if c == nil {
+		return m.firstBase(ref.Job)
+	}
+	if !c.Retained {
 		return 0, nil
 	}
 	return c.Id, BackendParts(ackOf(c, subtask).GetHandles())
@@ -97,9 +100,8 @@ func (m *Machine) SpaceOf(subtask uint64) (Space, bool) {
 // Deletion lists the files of a job that are to be deleted. The node that deletes them reports that with FilesDeleted.
 type Deletion struct {
 	JobID string
-	// Directory is the checkpoint directory of the job's specification; below it the
-	// job has the directory <job id>.
-	Directory string
+	// Directory is the checkpoint directory of the job's specification; DirectoryID names the job's directory below it.
+	Directory, DirectoryID string
 	// Files are relative to the job's directory. One that ends with a slash is a
 	// directory with everything in it.
 	Files []string
@@ -115,10 +117,10 @@ type Deletion struct {
 func (m *Machine) Deletions() []Deletion {
 	var out []Deletion
 	for _, j := range m.jobs {
-		d := Deletion{JobID: j.JobId, Directory: j.Spec.Checkpoint.GetDirectory(), Files: slices.Clone(j.Deletions)}
+		d := Deletion{JobID: j.JobId, DirectoryID: directoryID(j), Directory: j.Spec.Checkpoint.GetDirectory(), Files: slices.Clone(j.Deletions)}
 		// A job that has ended is read for the last time by what is still written.
 		d.All = j.DeleteDirectory && !slices.ContainsFunc(j.History, pinned) &&
-			(j.OutputHeir == "" || m.unpublishedIn(d.Directory+"/"+j.JobId, "") == nil)
+			(j.OutputHeir == "" && j.SharedDirectoryId == "" || m.unpublishedIn(directoryURL(j), "") == nil)
 		if j.DeleteRestored && m.unpublishedIn(j.Restore.GetFrom().GetPath(), j.Restore.GetOwnerJobId()) == nil {
 			d.Restored, d.RestoredSHA256 = j.Restore.GetFrom().GetPath(), j.Restore.GetMetadataSha256()
 		}
@@ -129,10 +131,13 @@ func (m *Machine) Deletions() []Deletion {
 	return out
 }
 
-// NewestFiles returns the files that hosts wrote for a job's newest completed checkpoint, relative to the job's directory.
+// NewestFiles returns the files that hosts wrote for the newest completed checkpoint in a job's directory, relative to that directory.
 func (m *Machine) NewestFiles(jobID string) []string {
 	if j := m.byID[jobID]; j != nil {
-		return WrittenFiles(completedCheckpoint(j))
+		all := m.sharers(j)
+		if last := all[len(all)-1]; !Ended(last.Status) || j.SharedDirectoryId == "" {
+			return WrittenFiles(completedCheckpoint(last))
+		}
 	}
 	return nil
 }
@@ -140,9 +145,9 @@ func (m *Machine) NewestFiles(jobID string) []string {
 // WrittenFiles returns the files that hosts wrote for a checkpoint itself, without those that it shares with earlier ones.
 func WrittenFiles(c *holdfastv1.Checkpoint) (files []string) {
 	for _, a := range c.GetAcks() {
-		own := FilePrefix(a.FencingToken, c.Id, a.SubtaskId)
+		own, early := FilePrefix(a.FencingToken, c.Id, a.SubtaskId), SharedDir+FilePrefix(a.FencingToken, 0, a.SubtaskId)
 		for _, h := range a.Handles {
-			if strings.HasPrefix(h.File[strings.LastIndexByte(h.File, '/')+1:], own) {
+			if strings.HasPrefix(h.File[strings.LastIndexByte(h.File, '/')+1:], own) || !h.Shared && strings.HasPrefix(h.File, early) {
 				files = append(files, h.File)
 			}
 		}
@@ -199,7 +204,9 @@ func (m *Machine) SavepointOutcome(jobID string, checkpoint uint64) (path string
 // Snapshot is a completed checkpoint with all that its metadata needs.
 type Snapshot struct {
 	JobID, JobName string
-	Spec           *holdfastv1.JobSpec
+	// DirectoryID names the job's directory below its checkpoint directory.
+	DirectoryID string
+	Spec        *holdfastv1.JobSpec
 	// Checkpoint has the handles. They are shared with the machine and must not be
 	// changed.
 	Checkpoint *holdfastv1.Checkpoint
@@ -243,7 +250,7 @@ func (m *Machine) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
 }
 
 func snapshotOf(j jobState, c *holdfastv1.Checkpoint) *Snapshot {
-	out := &Snapshot{JobID: j.JobId, JobName: j.Spec.Name, Spec: proto.CloneOf(j.Spec), Checkpoint: withHandles(c), Sinks: snapshotSinks(j, c.Id),
+	out := &Snapshot{JobID: j.JobId, DirectoryID: directoryID(j), JobName: j.Spec.Name, Spec: proto.CloneOf(j.Spec), Checkpoint: withHandles(c), Sinks: snapshotSinks(j, c.Id),
 		Moved: c.Id == j.LatestCompleted && len(j.Sought) > 0, Totals: totalsAt(j, c), ClosedWindows: closedWindows(j, c)}
 	for _, v := range j.Vertices {
 		sv := SnapshotVertex{

@@ -3,6 +3,7 @@ package stateserver
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
+	"github.com/holdfast-io/holdfast/stateserver/hosting"
 )
 
 const (
@@ -28,8 +31,9 @@ const (
 // diskWatch keeps the files of jobs from taking the space that the Raft log needs.
 type diskWatch struct {
 	guard *diskspace.Guard
-	// backends is nil if the node has none.
+	// backends and copies are nil if the node has no backends.
 	backends *backend.Set
+	copies   *filestore.Store
 	// usage is the newest measurement, nil before the first.
 	usage atomic.Pointer[diskspace.Usage]
 
@@ -52,12 +56,30 @@ func (s *Server) newDiskGuard() *diskspace.Guard {
 			return job
 		},
 		Runs: s.jobRuns,
-		Evict: func() {
+		Evict: func(bytes int64) {
 			if s.disk.backends != nil {
+				s.disk.copies.Evict(bytes)
 				s.disk.backends.Evict()
 			}
 		},
 	})
+}
+
+// openBackends opens the file store and the state backends of the node, if it has any.
+func (s *Server) openBackends() (err error) {
+	cfg, d := s.cfg, &s.disk
+	if cfg.Backends == nil {
+		return nil
+	}
+	// No backend can have the name of this directory.
+	d.copies, err = filestore.Open(filestore.Config{Dir: filepath.Join(cfg.StateDir, "_copies"), Spare: d.guard.Spare, Patience: hosting.RestorePatience, Logger: s.log})
+	if err != nil {
+		return err
+	}
+	d.backends, err = backend.NewSet(cfg.Backends, backend.Env{
+		Dir: cfg.StateDir, CacheBytes: cfg.StateCacheBytes, Option: cfg.StateOption, Logger: s.log, Room: d.guard.TakeTemporary, Store: d.copies,
+	})
+	return err
 }
 
 func (s *Server) jobRuns(job string) (runs bool) {
@@ -142,7 +164,16 @@ func (s *Server) diskCollectors() []prometheus.Collector {
 			return 0
 		})
 	}
+	copies := func() (u filestore.Usage) {
+		if s.disk.copies != nil {
+			u = s.disk.copies.Usage()
+		}
+		return u
+	}
 	return []prometheus.Collector{
+		gauge("state_local_bytes", "Size of the checkpoint files of which this node has a copy.", func(*diskspace.Usage) int64 { return copies().Local }),
+		gauge("state_remote_bytes", "Size of the tables that subtasks on this node read from other nodes or from the checkpoint storage.", func(*diskspace.Usage) int64 { return copies().Missing }),
+		gauge("state_standby_missing_bytes", "Size of the files that this node has yet to download as a keeper of standby copies.", func(*diskspace.Usage) int64 { return copies().MissingStandby }),
 		gauge("disk_used_bytes", "Size of the files that jobs have in the state directory of this node.", func(u *diskspace.Usage) int64 { return u.Used }),
 		gauge("disk_allowed_bytes", "Size that the files of jobs may have on this node before the largest job is suspended.", func(u *diskspace.Usage) int64 { return u.Allowance }),
 	}

@@ -5,6 +5,7 @@ import (
 
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
@@ -47,6 +48,11 @@ func (p *peerService) RemoveAgent(ctx context.Context, r *internalv1.RemoveAgent
 // ReadState implements internalv1.PeerServiceServer.
 func (p *peerService) ReadState(ctx context.Context, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	return p.s.states.Read(ctx, r)
+}
+
+// ReadFile implements internalv1.PeerServiceServer.
+func (p *peerService) ReadFile(_ context.Context, r *internalv1.ReadFileRequest) (*internalv1.ReadFileResponse, error) {
+	return hosting.ReadFile(p.s.disk.copies, r)
 }
 
 // Exchange implements internalv1.PeerServiceServer.

@@ -87,6 +87,8 @@ type Config struct {
 	StateCacheBytes int64
 	// StateDiskBytes bounds the files in StateDir. 0: only the reserve for the Raft log does.
 	StateDiskBytes int64
+	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
+	NoStandbyCopies bool
 	// Memory is what all jobs together may use here. nil: there is no limit.
 	Memory *budget.Budget
 	// SpoolBytes is what a subtask may have put out after the newest completed
@@ -172,19 +174,14 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		Clock: cfg.Clock, Resent: s.metrics.resent, Refused: func(e *holdfastv1.Error) { s.lead.Refused(e) },
 	})
 	s.disk.guard = s.newDiskGuard()
-	var backends *backend.Set
-	if cfg.Backends != nil {
-		var err error
-		if backends, err = backend.NewSet(cfg.Backends, backend.Env{Dir: cfg.StateDir, CacheBytes: cfg.StateCacheBytes, Option: cfg.StateOption, Logger: cfg.Logger, Room: s.disk.guard.TakeTemporary}); err != nil {
-			cancel()
-			return nil, err
-		}
+	err := s.openBackends()
+	if err != nil {
+		cancel()
+		return nil, err
 	}
 	s.directories = jobfiles.NewDirectories(cfg.Storages)
-	s.disk.backends = backends
-	s.states = hosting.New(s.node, s.incarnation, backends, s.directories, s.disk.guard, s.log)
+	s.states = hosting.New(s.node, s.incarnation, s.disk.backends, s.directories, s.disk.guard, s.log)
 	s.states.Within(cfg.Memory, cfg.StateCacheBytes)
-	var err error
 	if s.spools, err = output.NewSpools(s.node, s.directories, s.log, output.SpoolConfig{StateDir: cfg.StateDir, Bytes: cfg.SpoolBytes, Changed: s.sessions.Notify, Disk: s.disk.guard}); err != nil {
 		cancel()
 		return nil, err
@@ -257,6 +254,9 @@ func (s *Server) Serve(clients ...net.Listener) {
 	}
 	s.node.Go(func() { s.admin.ForgetStrangers(s.ctx) })
 	s.node.Go(func() { s.states.Sweep(s.ctx) })
+	if s.disk.copies != nil {
+		s.node.Go(func() { s.states.KeepCopies(s.ctx, s.disk.copies, s.caughtUp, !s.cfg.NoStandbyCopies) })
+	}
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
 	s.node.Go(func() { s.watchMemory(s.ctx) })
 	s.node.Go(func() { s.watchDisk(s.ctx) })
@@ -326,5 +326,8 @@ func (s *Server) Close() {
 	s.node.Close()
 	s.tracer.Close()
 	s.states.CloseAll()
+	if s.disk.copies != nil {
+		s.disk.copies.Close()
+	}
 	s.directories.Close()
 }

@@ -88,6 +88,7 @@ func (s *slots) before(x, y standby) bool {
 
 // pick matches subtasks with streams: first the slot that had it or is planned for it, then the best one. missing are those that find none.
 func (s *slots) pick(m *coordinator.Machine, want []coordinator.SubtaskRef) (out []*internalv1.AssignTarget, missing []coordinator.SubtaskRef) {
+	var matches []match
 	for _, w := range want {
 		best := -1
 		for i, x := range s.free {
@@ -109,6 +110,13 @@ func (s *slots) pick(m *coordinator.Machine, want []coordinator.SubtaskRef) (out
 		x := s.free[best]
 		s.free = slices.Delete(s.free, best, best+1)
 		s.load[x.ProcessId]++
+		matches = append(matches, match{w, x})
+	}
+	if len(missing) == 0 && s.planned == nil {
+		s.nearFiles(m, matches)
+	}
+	for _, pair := range matches {
+		w, x := pair.want, pair.slot
 		out = append(out, &internalv1.AssignTarget{
 			SubtaskId: w.Subtask.Id, ExpectedToken: w.Subtask.FencingToken, NodeId: x.node, Incarnation: x.incarnation,
 			SessionId: x.SessionId, InstanceId: x.InstanceId, ProcessId: x.ProcessId,

@@ -64,4 +64,6 @@ const (
 	IncrementalFiles  Feature = 8 // checkpoints are incremental by default
 	Connectors        Feature = 9 // sources and sinks other than Kafka, and grants of places
 	Packs             Feature = 9 // waiting output is packed, and limited by its size
+
+	SharedFiles Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers
 )

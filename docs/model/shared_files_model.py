@@ -80,7 +80,7 @@ class SharedFiles:
         base = s.base.files if s.base else frozenset()
         if s.tables < 3:
             yield 'a compaction', True, s._replace(table=s.tables + 1, tables=s.tables + 1, reads=None)
-        for f in s.acked if self.mut == 'evicts_uploaded' else base:
+        for f in s.acked if self.mut == 'evicts_uploaded' else base | s.early:
             if f.table == s.table:
                 yield 'the table is evicted', True, s._replace(reads=f)
         if self.uploads_early and all(f.table != s.table for f in s.stored):

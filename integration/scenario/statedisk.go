@@ -34,7 +34,7 @@ func StateDiskFills(t *testing.T, c *harness.Cluster, disk StateDisk) {
 	cfg := feed.Operator("growing")
 	cfg.StateBackend, cfg.ValueBytes, cfg.Incremental, cfg.Earliest = "rocksdb", l.ValueBytes, true, true
 	if !disk.WithoutCheckpoints {
-		cfg.CheckpointMs, cfg.Directory = 200, c.CheckpointDir("jobs")
+		cfg.CheckpointMs, cfg.Directory = 2000, c.CheckpointDir("jobs") // it fills the disk before its tables can be evicted
 	}
 	harness.StartOperator(t, cfg, c.Addresses())
 	c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)

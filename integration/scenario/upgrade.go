@@ -17,7 +17,7 @@ import (
 // which the latter tells how many leaderships its new command has recorded
 // (planted/next-release.patch).
 const (
-	thisVersion, nextVersion  = 9, 10
+	thisVersion, nextVersion  = 10, 11
 	leadershipsRecorded       = 1000
 	refusedOldBuild           = "the cluster is at version 9, this build supports versions 1 to 8: start the node with a newer build"
 	statusRefused, statusHalt = 1, 70

@@ -13,6 +13,8 @@ import (
 )
 
 const (
+	// Copies are downloaded up to sparePercent of the allowance, and evicted down to evictPercent.
+	sparePercent, evictPercent = 65, 70
 	// warnPercent of the allowance is where copies are evicted, and a warning follows if that is not enough.
 	warnPercent = 80
 	// stopPercent is where the largest job is stopped. The rest lets the others work until its files are gone.
@@ -32,8 +34,8 @@ type Config struct {
 	// JobOf returns the job of a subtask, or "". Runs reports whether a job is neither suspended nor ended.
 	JobOf func(subtask uint64) string
 	Runs  func(job string) bool
-	// Evict removes files that are only kept to save downloads.
-	Evict func()
+	// Evict removes files that are only kept to save downloads, of about the given size in all.
+	Evict func(bytes int64)
 	// Stopped is closed when Measure is no longer called. From then on writes fail where they would wait.
 	Stopped <-chan struct{}
 	// Space returns the size of the file system and its free bytes. nil asks the operating system.
@@ -178,6 +180,20 @@ func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	}
 	g.add("", int64(n))
 	return nil
+}
+
+// Spare counts n bytes of a copy that nobody has to wait for, or reports that the space is better left to jobs.
+func (g *Guard) Spare(n int64) bool {
+	if g == nil {
+		return true
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.used+n > g.share(sparePercent) {
+		return false
+	}
+	g.add("", n)
+	return true
 }
 
 // Unlinked notes that open, unlinked files have grown by n bytes, or shrunk if n is negative. A measurement cannot find such files.

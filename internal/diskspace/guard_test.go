@@ -41,7 +41,7 @@ func newNode(t *testing.T) *node {
 	n.Guard = New(Config{
 		Dir: dir, Limit: 1000 * kib, JobOf: func(id uint64) string { return fmt.Sprint("job-", id) },
 		Runs:  func(job string) bool { return !n.suspended[job] },
-		Evict: func() { n.must(os.RemoveAll(filepath.Join(dir, "rocksdb/kept"))) },
+		Evict: func(int64) { n.must(os.RemoveAll(filepath.Join(dir, "rocksdb/kept"))) },
 		Space: func() (int64, int64, error) { return gib, gib, nil },
 	})
 	return n

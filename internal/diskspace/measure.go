@@ -39,9 +39,9 @@ func allowance(total, free, used int64) int64 {
 // Measure looks at the files and the file system, evicts copies if space is short, and wakes the writers that wait.
 // After an error the allowance stays as it was.
 func (g *Guard) Measure() (Usage, error) {
-	u, short, err := g.measureOnce()
-	if err == nil && short && g.cfg.Evict != nil {
-		g.cfg.Evict()
+	u, excess, err := g.measureOnce()
+	if err == nil && excess > 0 && g.cfg.Evict != nil {
+		g.cfg.Evict(excess)
 		u, _, err = g.measureOnce()
 	}
 	runs := map[string]bool{}
@@ -65,18 +65,18 @@ func (g *Guard) Measure() (Usage, error) {
 	return u, err
 }
 
-// measureOnce replaces the counts by what is on the disk. short reports whether evicting copies is called for.
-func (g *Guard) measureOnce() (u Usage, short bool, err error) {
+// measureOnce replaces the counts by what is on the disk. excess is how many bytes of copies should be evicted.
+func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	g.mu.Lock()
 	clear(g.since)
 	g.mu.Unlock()
 	byJob, err := g.walk()
 	if err != nil {
-		return u, false, fmt.Errorf("measure the files in %s: %w", g.cfg.Dir, err)
+		return u, 0, fmt.Errorf("measure the files in %s: %w", g.cfg.Dir, err)
 	}
 	total, free, err := g.cfg.Space()
 	if err != nil {
-		return u, false, fmt.Errorf("measure the file system of %s: %w", g.cfg.Dir, err)
+		return u, 0, fmt.Errorf("measure the file system of %s: %w", g.cfg.Dir, err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,7 +97,14 @@ func (g *Guard) measureOnce() (u Usage, short bool, err error) {
 		g.byJob[job] += n
 		g.used += n
 	}
-	return u, g.used > g.share(warnPercent) || len(g.waiting) > 0, nil
+	wanted := g.used
+	for w := range g.waiting {
+		wanted += w.bytes
+	}
+	if wanted <= g.share(warnPercent) {
+		return u, 0, nil
+	}
+	return u, wanted - g.share(evictPercent), nil
 }
 
 // judge returns the job to warn of and the job to suspend. The caller holds mu.

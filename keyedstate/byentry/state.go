@@ -74,7 +74,7 @@ func (s *State) Survey() error {
 
 // look reports whether a state has rows, by a look at each key group that has any key.
 func (s *State) look(state int) (some bool, err error) {
-	if !s.mayDivide(state) {
+	if store, ok := s.store.(interface{ HasNoRows(state int) bool }); !s.mayDivide(state) || ok && store.HasNoRows(state) {
 		return false, nil
 	}
 	before := keyedstate.BeforeRows()

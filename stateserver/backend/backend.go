@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
 // Env holds the resources that a node gives to a backend.
@@ -25,6 +26,8 @@ type Env struct {
 	// Room is called before ReadSnapshot writes n bytes to Dir, and fails if the disk has no room for them.
 	// It may be nil.
 	Room func(ctx context.Context, n int) error
+	// Store has the node's copies of checkpoint files. It may be nil.
+	Store *filestore.Store
 }
 
 // Factory makes the backend of a node. It runs once for each name, when the first
@@ -62,6 +65,8 @@ type Spec struct {
 	// fails if the State is to be closed meanwhile. It may be nil. Files count for the job if they are in a
 	// directory of Env.Dir whose name begins with Name.
 	Room func(n int) error
+	// Lifetime ends when the State is about to be closed, so that calls which wait for a file return. It may be nil.
+	Lifetime context.Context
 }
 
 // State is the working state of one attempt of a subtask, or of a subtask without checkpoints. Its owner calls one method at a time; only

@@ -37,6 +37,9 @@ func stateOptions(c config.State) func(key string) string {
 // stateSettings returns what the backends were given.
 func (c Config) stateSettings() config.State {
 	s := config.State{Directory: c.StateDir, CacheSize: flinkunits.Size(c.StateCacheBytes), KeepEnded: c.KeepState}
+	if !c.NoStandbyCopies {
+		s.Copies = 1
+	}
 	if c.StateOption != nil {
 		n, _ := strconv.ParseUint(c.StateOption(rocksdb.TransferThreadsOption), 10, 32)
 		s.TransferThreads = uint32(n) // 0, which is refused, for what is no number

@@ -100,6 +100,8 @@ type Config struct {
 	StateCacheBytes int64
 	// StateDiskBytes bounds the files of all jobs on this node. 0: only the reserve for the Raft log does.
 	StateDiskBytes int64
+	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
+	NoStandbyCopies bool
 	// MemoryBudget is the memory that all jobs together may use on this node. 0: two thirds of the heap.
 	MemoryBudget int64
 	// SpoolBytes is what a subtask may have put out behind its newest completed
@@ -161,7 +163,8 @@ func FromSettings(n config.Node) Config {
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateDiskBytes: int64(n.State.DiskMaxSize), MemoryBudget: int64(n.State.MemoryBudget), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
-		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory, BacklogBytes: int64(n.Sink.BacklogMaxSize), Connector: n.Connector,
+		NoStandbyCopies: n.State.Copies == 0,
+		SpoolBytes:      int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory, BacklogBytes: int64(n.Sink.BacklogMaxSize), Connector: n.Connector,
 		MaxClusterVersion: n.MaxClusterVersion,
 		MaxStreams:        n.MaxStreams,
 		S3:                n.S3,

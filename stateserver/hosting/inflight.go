@@ -33,7 +33,7 @@ func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject
 		if sub.restore.InFlight == nil {
 			return nil, nil
 		}
-		f, err := m.readInFlight(ctx, sub.view.JobID, sub.spec.Checkpoint, sub.restore.InFlight)
+		f, err := m.readInFlight(ctx, sub.view.DirectoryID, sub.spec.Checkpoint, sub.restore.InFlight)
 		return []*holdfastv1.InFlight{f}, err
 	}
 	r, err := m.openRestore(ctx, sub)
@@ -110,11 +110,11 @@ func comesOn(inputs []coordinator.EdgeView, r *holdfastv1.InFlightRecords) bool 
 }
 
 // readInFlight reads a part of a checkpoint of a job.
-func (m *States) readInFlight(ctx context.Context, jobID string, c *holdfastv1.CheckpointConfig, h *holdfastv1.StateHandle) (*holdfastv1.InFlight, error) {
+func (m *States) readInFlight(ctx context.Context, directoryID string, c *holdfastv1.CheckpointConfig, h *holdfastv1.StateHandle) (*holdfastv1.InFlight, error) {
 	if h.File == "" {
 		return snapshots.ReadInFlight(io.NopCloser(bytes.NewReader(h.Inline)))
 	}
-	files, err := m.directories.Files(ctx, jobID, 0, c, 0, 0)
+	files, err := m.directories.Files(ctx, directoryID, 0, c, 0, 0)
 	if err != nil {
 		return nil, err
 	}

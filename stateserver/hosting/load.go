@@ -37,7 +37,7 @@ func (m *States) FillLog(ctx context.Context, log *slog.Logger, subtask, token u
 
 func (m *States) tryFillLog(ctx context.Context, sub *subject) error {
 	l := &loader{m: m, ctx: ctx, sub: sub}
-	err := m.readSnapshot(ctx, sub, func(es backend.Entries) error {
+	err := m.readSnapshot(ctx, sub, nil, func(es backend.Entries) error {
 		for es.Next() {
 			if err := l.add(es.Entry()); err != nil {
 				return err

@@ -90,7 +90,7 @@ func (m *States) operatorStatesBefore(ctx context.Context, sub *subject) (old fu
 // the same.
 func (m *States) ownOperatorStates(ctx context.Context, sub *subject) ([]*holdfastv1.OperatorStates, error) {
 	parts := sub.restore.OperatorState
-	if e := coordinator.CheckRestoredOperatorState(sub.operatorStates, handlesBytes(parts), sub.parallelism, sub.parallelism); e != nil {
+	if e := coordinator.CheckRestoredOperatorState(sub.operatorStates, coordinator.FileBytes(parts), sub.parallelism, sub.parallelism); e != nil {
 		return nil, errRestore{e}
 	}
 	union := coordinator.UnionState(sub.operatorStates) != nil
@@ -100,7 +100,7 @@ func (m *States) ownOperatorStates(ctx context.Context, sub *subject) ([]*holdfa
 			continue
 		}
 		var err error
-		if all[i], err = m.readOperatorState(ctx, sub.view.JobID, sub.spec.Checkpoint, h); err != nil {
+		if all[i], err = m.readOperatorState(ctx, sub.view.DirectoryID, sub.spec.Checkpoint, h); err != nil {
 			return nil, err
 		}
 	}
@@ -129,7 +129,7 @@ func (m *States) openRestore(ctx context.Context, sub *subject) (*snapshots.Read
 }
 
 // readOperatorState reads a part of a checkpoint of a job, nil for none.
-func (m *States) readOperatorState(ctx context.Context, jobID string, c *holdfastv1.CheckpointConfig, h *holdfastv1.StateHandle) (*holdfastv1.OperatorStates, error) {
+func (m *States) readOperatorState(ctx context.Context, directoryID string, c *holdfastv1.CheckpointConfig, h *holdfastv1.StateHandle) (*holdfastv1.OperatorStates, error) {
 	if h == nil {
 		return nil, nil
 	}
@@ -138,7 +138,7 @@ func (m *States) readOperatorState(ctx context.Context, jobID string, c *holdfas
 	}
 	packed := h.Inline
 	if h.File != "" {
-		files, err := m.directories.Files(ctx, jobID, 0, c, 0, 0)
+		files, err := m.directories.Files(ctx, directoryID, 0, c, 0, 0)
 		if err != nil {
 			return nil, err
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -46,7 +47,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 	pauses := &backoff.ExponentialBackOff{InitialInterval: restoreRetryFirst, MaxInterval: restoreRetryMax, Multiplier: 2, RandomizationFactor: 0.5}
 	var refusing time.Time // since when the storage refuses this node; zero: it does not
 	for {
-		storage.MeterOf(ctx).Restart(handlesBytes(sub.restore.Handles))
+		storage.MeterOf(ctx).Restart(coordinator.FileBytes(sub.restore.Handles))
 		out, err = try()
 		if !refusesNode(err) {
 			refusing = time.Time{}
@@ -56,7 +57,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 		switch {
 		case err == nil:
 			if sub.restore.CheckpointID != 0 {
-				log.Info("the state of a subtask is restored", "seconds", time.Since(began).Seconds(), "bytes", handlesBytes(sub.restore.Handles))
+				log.Info("the state of a subtask is restored", "seconds", time.Since(began).Seconds(), "bytes", coordinator.FileBytes(sub.restore.Handles))
 			}
 			return out, nil
 		case ctx.Err() != nil:
@@ -65,7 +66,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 			return out, errRestore{noMemory(err)}
 		case errors.As(err, &refused{}):
 			return out, err
-		case lost(err), !refusing.IsZero() && time.Since(refusing) > restorePatience:
+		case lost(err), !refusing.IsZero() && time.Since(refusing) > RestorePatience:
 			return out, errRestore{coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED,
 				fmt.Sprintf("the state of checkpoint %d cannot be restored: %s", sub.restore.CheckpointID, err), "checkpoint", fmt.Sprint(sub.restore.CheckpointID))}
 		}
@@ -93,7 +94,7 @@ func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, e
 	if err != nil {
 		return nil, err
 	}
-	st, err := b.Open(ctx, backend.Spec{Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space, Room: sub.room})
+	st, err := b.Open(ctx, backend.Spec{Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space, Room: sub.room, Lifetime: sub.lifetime})
 	if err != nil {
 		return nil, fmt.Errorf("open the state of subtask %d: %w", sub.view.ID, err)
 	}
@@ -112,24 +113,17 @@ func (m *States) fill(ctx context.Context, sub *subject, st backend.State) error
 	if len(sub.restore.Handles) == 0 {
 		return nil
 	}
-	files, err := m.directories.Files(ctx, sub.view.JobID, sub.view.ID, sub.spec.Checkpoint, sub.view.Token, 0)
+	files, err := m.filesOf(ctx, sub)
 	if err != nil {
 		return err
 	}
 	return st.Restore(ctx, files, sub.restore.Handles)
 }
 
-func handlesBytes(handles []*holdfastv1.StateHandle) (n uint64) {
-	for _, h := range handles {
-		n += h.GetSize()
-	}
-	return n
-}
-
 // lost reports whether an error says that the snapshot is not what was written: no other
 // host could restore it, at no other time.
 func lost(err error) bool {
-	for _, e := range []error{backend.ErrDamaged, storage.ErrCorrupt, metadata.ErrNewer, snapshots.ErrKeySpread} {
+	for _, e := range []error{backend.ErrDamaged, filestore.ErrLost, storage.ErrCorrupt, metadata.ErrNewer, snapshots.ErrKeySpread} {
 		if errors.Is(err, e) {
 			return true
 		}
@@ -149,11 +143,11 @@ func refusesNode(err error) bool {
 // fillFromSnapshot fills a state from the snapshot that its job was submitted with:
 // from every subtask's part of it that has key groups of this one.
 func (m *States) fillFromSnapshot(ctx context.Context, sub *subject, st backend.State) error {
-	return m.readSnapshot(ctx, sub, func(es backend.Entries) error { return st.Load(ctx, es) })
+	return m.readSnapshot(ctx, sub, st, func(es backend.Entries) error { return st.Load(ctx, es) })
 }
 
-// readSnapshot yields what the snapshot of a job has for a subtask.
-func (m *States) readSnapshot(ctx context.Context, sub *subject, take func(backend.Entries) error) error {
+// readSnapshot yields what the snapshot of a job has for a subtask, apart from the states that st adopts. st may be nil.
+func (m *States) readSnapshot(ctx context.Context, sub *subject, st backend.State, take func(backend.Entries) error) error {
 	r, err := m.openRestore(ctx, sub)
 	if err != nil {
 		return err
@@ -168,6 +162,9 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, take func(backe
 		wanted = append(wanted, snapshots.Wanted{OperatorUID: id.OperatorUid, StateName: id.StateName, Number: id.Id, As: declared(sub.spec, id), NowMs: m.node.Now().UnixMilli()})
 	}
 	slices.SortFunc(wanted, func(a, b snapshots.Wanted) int { return cmp.Compare(a.Number, b.Number) })
+	if wanted, err = m.adopt(ctx, sub, st, r, wanted); err != nil {
+		return err
+	}
 	scratch, err := m.Scratch()
 	if err != nil {
 		return err

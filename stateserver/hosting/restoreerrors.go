@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// restorePatience is how long a restore is tried that this node is refused: a mount
+	// RestorePatience is how long a restore is tried that this node is refused: a mount
 	// may come, a role be renewed, a clock be set. After that the job is suspended, so that
 	// somebody looks.
-	restorePatience = 5 * time.Minute
+	RestorePatience = 5 * time.Minute
 	// elsewhereAfter is when other nodes are asked whether they see the snapshot.
 	elsewhereAfter = 3 * time.Second
 	// askWait bounds the answer of one.
@@ -78,10 +78,10 @@ func restartsForEver(spec *holdfastv1.JobSpec) bool {
 
 // firstFile returns a file of the snapshot, in the directory that has it.
 func firstFile(sub *subject) (url, name string) {
-	job, directory, parts := sub.view.JobID, sub.spec.Checkpoint.GetDirectory(), append(slices.Concat(sub.restore.Handles, sub.restore.OperatorState), sub.restore.InFlight)
+	job, directory, parts := sub.view.DirectoryID, sub.spec.Checkpoint.GetDirectory(), append(slices.Concat(sub.restore.Handles, sub.restore.OperatorState), sub.restore.InFlight)
 	switch {
 	case sub.origin != nil:
-		job, directory = sub.origin.JobID, sub.origin.Spec.Checkpoint.GetDirectory()
+		job, directory = sub.origin.DirectoryID, sub.origin.Spec.Checkpoint.GetDirectory()
 		for _, a := range sub.origin.Checkpoint.Acks {
 			parts = append(parts, a.Handles...)
 		}

@@ -49,7 +49,7 @@ func (x checkpointSource) Entries(ctx context.Context, st coordinator.SubtaskRan
 func (x checkpointSource) OperatorStates(ctx context.Context, st coordinator.SubtaskRange) (*holdfastv1.OperatorStates, error) {
 	for _, a := range x.snap.Checkpoint.Acks {
 		if a.SubtaskId == st.ID {
-			return x.m.readOperatorState(ctx, x.snap.JobID, x.snap.Spec.Checkpoint, coordinator.OperatorStatePart(a.Handles))
+			return x.m.readOperatorState(ctx, x.snap.DirectoryID, x.snap.Spec.Checkpoint, coordinator.OperatorStatePart(a.Handles))
 		}
 	}
 	return nil, nil
@@ -59,7 +59,7 @@ func (x checkpointSource) OperatorStates(ctx context.Context, st coordinator.Sub
 func (x checkpointSource) InFlight(ctx context.Context, st coordinator.SubtaskRange) (*holdfastv1.InFlight, error) {
 	for _, a := range x.snap.Checkpoint.Acks {
 		if a.SubtaskId == st.ID {
-			return x.m.readInFlight(ctx, x.snap.JobID, x.snap.Spec.Checkpoint, coordinator.InFlightPart(a.Handles))
+			return x.m.readInFlight(ctx, x.snap.DirectoryID, x.snap.Spec.Checkpoint, coordinator.InFlightPart(a.Handles))
 		}
 	}
 	return nil, fmt.Errorf("%w: checkpoint %d has no state of subtask %d", backend.ErrDamaged, x.snap.Checkpoint.Id, st.ID)
@@ -74,26 +74,35 @@ func (x checkpointSource) Output(ctx context.Context, u *holdfastv1.OutputUnit) 
 		if err != nil {
 			return nil, err
 		}
-		job = storage.Sub(dir, x.snap.JobID)
+		job = storage.Sub(dir, x.snap.DirectoryID)
 	}
 	return snapshots.OpenOutput(ctx, stores.Registry, job, u)
 }
 
-// SnapshotEntries reads the entries of one subtask in a completed checkpoint.
-func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot, subtask uint64) (backend.Entries, error) {
+// storedState is the keyed state of one subtask in a completed checkpoint, with what a backend needs to read it.
+type storedState struct {
+	backend backend.Backend
+	spec    backend.Spec
+	files   backend.Files
+	// handles is empty if the subtask had no state.
+	handles []*holdfastv1.StateHandle
+}
+
+func (m *States) stored(ctx context.Context, snap *coordinator.Snapshot, subtask uint64) (s storedState, err error) {
 	space, ok := spaceIn(snap, subtask)
 	if !ok || m.backends == nil {
-		return nil, fmt.Errorf("checkpoint %d has no state of subtask %d that this node can read", snap.Checkpoint.Id, subtask)
+		return s, fmt.Errorf("checkpoint %d has no state of subtask %d that this node can read", snap.Checkpoint.Id, subtask)
 	}
-	b, err := m.backends.Get(snap.Spec.StateBackend.Name)
-	if err != nil {
-		return nil, err
+	if s.backend, err = m.backends.Get(snap.Spec.StateBackend.Name); err != nil {
+		return s, err
 	}
-	files, err := m.directories.Files(ctx, snap.JobID, subtask, coordinator.FilesOf(snap.Spec.Checkpoint, snap.Checkpoint), 0, 0)
-	if err != nil {
-		return nil, err
-	}
-	var handles []*holdfastv1.StateHandle
+	s.spec, s.handles = backend.Spec{Name: fmt.Sprintf("%d-read", subtask), Space: space}, handlesIn(snap, subtask)
+	s.files, err = m.files(ctx, snap.DirectoryID, subtask, coordinator.FilesOf(snap.Spec.Checkpoint, snap.Checkpoint), 0, 0)
+	return s, err
+}
+
+// handlesIn returns copies of the backend's handles of a subtask in a checkpoint.
+func handlesIn(snap *coordinator.Snapshot, subtask uint64) (handles []*holdfastv1.StateHandle) {
 	for _, a := range snap.Checkpoint.Acks {
 		if a.SubtaskId == subtask {
 			for _, h := range coordinator.BackendParts(a.Handles) {
@@ -101,10 +110,19 @@ func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot
 			}
 		}
 	}
-	if len(handles) == 0 {
+	return handles
+}
+
+// SnapshotEntries reads the entries of one subtask in a completed checkpoint.
+func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot, subtask uint64) (backend.Entries, error) {
+	s, err := m.stored(ctx, snap, subtask)
+	if err != nil {
+		return nil, err
+	}
+	if len(s.handles) == 0 {
 		return snapshots.None{}, nil
 	}
-	return b.ReadSnapshot(ctx, backend.Spec{Name: fmt.Sprintf("%d-read", subtask), Space: space}, files, handles)
+	return s.backend.ReadSnapshot(ctx, s.spec, s.files, s.handles)
 }
 
 // spaceIn returns the keyed state of a subtask at a checkpoint.

@@ -2,10 +2,12 @@ package hosting
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/budget"
@@ -15,6 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
@@ -28,6 +31,7 @@ type State struct {
 	m           *States
 	log         *slog.Logger
 	jobID       string
+	directoryID string
 	subtask     uint64
 	token       uint64 // of the attempt that it was opened for
 	origin      uint64 // of the home; 0 with checkpoints
@@ -55,6 +59,8 @@ type State struct {
 	flushed atomic.Uint64
 
 	uploads jobfiles.Uploads
+	// uploadsEarly is set once the state has been given its files for that.
+	uploadsEarly bool
 	// memory is nil where the state takes none of its own.
 	memory *budget.Account
 }
@@ -69,7 +75,7 @@ func newState(m *States, sub *subject, st backend.State) *State {
 	ctx, stop := context.WithCancel(m.node.Context())
 	context.AfterFunc(ctx, sub.stopWaiting) // or close would wait for a write that waits for room
 	h := &State{
-		m: m, jobID: sub.view.JobID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
+		m: m, jobID: sub.view.JobID, directoryID: sub.view.DirectoryID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
 		config: sub.spec.Checkpoint, space: sub.space, names: map[uint32]string{}, timers: map[uint32]*timers.Index{}, tasks: make(chan task, queueSize), asks: make(chan func(backend.State)), ctx: ctx, stop: stop, ended: make(chan struct{}),
 		memory: sub.account, log: m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "backend", sub.view.Backend),
 	}
@@ -99,8 +105,16 @@ func (h *State) run(st backend.State) {
 			h.log.Warn("a state could not be closed", "err", err)
 		}
 	}()
+	maintainer, maintains := st.(backend.Maintainer)
+	due := time.NewTimer(maintainEvery)
+	defer due.Stop()
+	if !maintains {
+		due.Stop()
+	}
 	for {
 		select {
+		case <-due.C:
+			due.Reset(h.maintain(maintainer))
 		case t := <-h.tasks:
 			if t.token == h.owner.Load() {
 				t.do(st)
@@ -111,6 +125,17 @@ func (h *State) run(st backend.State) {
 			return
 		}
 	}
+}
+
+// maintainEvery is how often a state that has no work due is asked again.
+const maintainEvery = time.Second
+
+// maintain lets the state do one step of its own work, and returns the time until the next. Such work gets a fifth of the goroutine at most.
+func (h *State) maintain(st backend.Maintainer) time.Duration {
+	if began := time.Now(); st.Maintain(h.m.node.Now().UnixMilli()) {
+		return 4 * time.Since(began)
+	}
+	return maintainEvery
 }
 
 // Submit queues a task of an attempt.
@@ -212,6 +237,8 @@ func (h *State) Failed(err error) *holdfastv1.Error {
 	reason := holdfastv1.ErrorReason_ERROR_REASON_INTERNAL
 	if !h.checkpoints {
 		reason = holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST
+	} else if errors.Is(err, filestore.ErrLost) {
+		reason = holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED
 	}
 	return coordinator.Failure(reason, "the state backend failed: "+err.Error())
 }

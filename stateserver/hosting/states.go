@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
@@ -33,6 +35,8 @@ type Node interface {
 	// Members are the nodes of the cluster, and Peer reaches one of them.
 	Members() []raftstore.Member
 	Peer(id string) (internalv1.PeerServiceClient, error)
+	// RecordsConn is a second connection to a node, for bulk data.
+	RecordsConn(id string) (grpc.ClientConnInterface, error)
 	// Context ends when the node stops serving, which waits for what Go runs.
 	Context() context.Context
 	Go(f func())
@@ -116,7 +120,8 @@ type subject struct {
 	// index of parallelism, and the operator states of its chain.
 	index, parallelism uint32
 	operatorStates     []coordinator.DeclaredOperatorState
-	// room is backend.Spec.Room of its state, and stopWaiting makes that fail where it would wait.
+	// room is backend.Spec.Room of its state. stopWaiting ends lifetime, so that the state's calls fail where they would wait.
+	lifetime    context.Context
 	room        func(n int) error
 	stopWaiting context.CancelFunc
 	// seenBy is States.seenBy; nil: nobody is asked.
@@ -158,6 +163,7 @@ func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) 
 	// The state may outlive the attempt, but its restore does not.
 	waits, stop := context.WithCancel(m.node.Context())
 	sub.room, sub.stopWaiting = func(n int) error { return m.disk.Take(waits, sub.view.JobID, n) }, stop
+	sub.lifetime = waits
 	keepWaiting := context.AfterFunc(ctx, stop)
 	st, err := m.restored(ctx, sub)
 	if !keepWaiting() && err == nil {

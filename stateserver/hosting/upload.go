@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -73,9 +74,31 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 		}
 		now := h.m.node.Now()
 		ack.UploadedBytes, ack.TimeMs, ack.Times = newBytes(handles), now.UnixMilli(), r.Times(now)
+		if base != nil && h.m.sharesFiles() {
+			handles, ack.Runs = coordinator.ShortenHandles(handles, base.Handles)
+			h.uploadEarly(ctx, st, r.Token)
+		}
 		h.ack(ctx, ack, handles)
 	})
 	return nil
+}
+
+// sharesFiles reports whether the log takes short acks and early uploads.
+func (m *States) sharesFiles() (yes bool) {
+	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { yes = c.Has(feature.SharedFiles) })
+	return yes
+}
+
+// uploadEarly lets a state with incremental checkpoints upload between them from now on (rule F10).
+func (h *State) uploadEarly(ctx context.Context, st backend.State, token uint64) {
+	uploader, ok := st.(backend.EarlyUploader)
+	if !ok || h.uploadsEarly || !h.config.GetIncremental() || h.config.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
+		return
+	}
+	if files, err := h.m.files(ctx, h.directoryID, h.subtask, h.config, token, 0); err == nil { // else after the next checkpoint
+		h.uploadsEarly = true
+		uploader.UploadEarly(files.Early())
+	}
 }
 
 // pendingID returns the checkpoint that waits for the ack of a subtask, 0 for none.
@@ -133,7 +156,7 @@ func (h *State) base() (base *backend.Base) {
 // write writes a snapshot, the operator state and what is in flight, again if the storage did not answer;
 // with a base only what changed, if the job asked for that.
 func (h *State) write(ctx context.Context, config *holdfastv1.CheckpointConfig, sn backend.Snapshot, base *backend.Base, r *Ready) ([]*holdfastv1.StateHandle, error) {
-	files, err := h.m.directories.Files(ctx, h.jobID, h.subtask, config, r.Token, r.Checkpoint)
+	files, err := h.m.files(ctx, h.directoryID, h.subtask, config, r.Token, r.Checkpoint)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -95,7 +96,7 @@ func (s *Directories) Close() {
 }
 
 // Files returns the checkpoint storage of a job for one subtask and one checkpoint. Checkpoint 0 stands for the subtask's final state.
-func (s *Directories) Files(ctx context.Context, jobID string, subtask uint64, c *holdfastv1.CheckpointConfig, token, checkpoint uint64) (*Files, error) {
+func (s *Directories) Files(ctx context.Context, directoryID string, subtask uint64, c *holdfastv1.CheckpointConfig, token, checkpoint uint64) (*Files, error) {
 	f := &Files{prefix: coordinator.FilePrefix(token, checkpoint, subtask), checkpoint: checkpoint, Threshold: int64(c.GetInlineThreshold())}
 	if c.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		f.s = storage.NewJobManager(coordinator.MaxInlineBytes)
@@ -105,7 +106,7 @@ func (s *Directories) Files(ctx context.Context, jobID string, subtask uint64, c
 	if err != nil {
 		return nil, err
 	}
-	f.s = storage.WithRetry(storage.Sub(dir, jobID), storage.DefaultRetry)
+	f.s = storage.WithRetry(storage.Sub(dir, directoryID), storage.DefaultRetry)
 	return f, nil
 }
 
@@ -115,6 +116,8 @@ type Files struct {
 	prefix     string
 	checkpoint uint64
 	Threshold  int64
+	// Peers are the nodes that may have copies of the files.
+	Peers []filestore.Peer
 
 	mu    sync.Mutex
 	first string // the first file that was committed
@@ -190,6 +193,30 @@ func (f *Files) Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadClo
 		return nil, err
 	}
 	return storage.Open(ctx, f.s, handle)
+}
+
+// ReadAt implements [filestore.Storage].
+func (f *Files) ReadAt(ctx context.Context, h *holdfastv1.StateHandle, p []byte, offset int64) error {
+	return storage.ReadRange(ctx, f.s, h.File, p, offset)
+}
+
+// Sources implements [backend.SourcedFiles].
+func (f *Files) Sources() filestore.Sources { return filestore.Sources{Storage: f, Peers: f.Peers} }
+
+// Early returns the files of checkpoint 0 for early uploads.
+func (f *Files) Early() backend.EarlyFiles { return earlyFiles{f} }
+
+type earlyFiles struct{ *Files }
+
+// Create implements [backend.Files]. Each upload stands alone, because earlier ones may have been deleted.
+func (f earlyFiles) Create(ctx context.Context, name, format string, shared bool) (backend.Writer, error) {
+	f.Begin()
+	return f.Files.Create(ctx, name, format, shared)
+}
+
+// Delete implements [backend.EarlyFiles].
+func (f earlyFiles) Delete(ctx context.Context, h *holdfastv1.StateHandle) error {
+	return f.s.Delete(ctx, h.File)
 }
 
 func handleOfFile(h *holdfastv1.StateHandle) (storage.Handle, error) {

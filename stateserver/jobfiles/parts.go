@@ -27,7 +27,7 @@ func SplitHandles(handles []*holdfastv1.StateHandle) [][]*holdfastv1.StateHandle
 		room -= proto.Size(h) + handleOverheadBytes
 	}
 	for _, h := range handles {
-		bare := &holdfastv1.StateHandle{File: h.File, Size: h.Size, Sha256: h.Sha256, Format: h.Format, Name: h.Name, Shared: h.Shared}
+		bare := &holdfastv1.StateHandle{File: h.File, Size: h.Size, Sha256: h.Sha256, Format: h.Format, Name: h.Name, Shared: h.Shared, Divided: h.Divided}
 		if proto.Size(bare)+2*handleOverheadBytes > room {
 			turn()
 		}

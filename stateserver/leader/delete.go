@@ -20,7 +20,7 @@ const deletionBatch = 256
 // delete deletes what entries have decided, and says so.
 func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Deletion) error {
 	if !d.All {
-		if err := x.seesNewest(ctx, d.JobID, d.Directory); err != nil {
+		if err := x.seesNewest(ctx, d.JobID, d.Directory, d.DirectoryID); err != nil {
 			return err
 		}
 	}
@@ -39,7 +39,7 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 
 // seesNewest returns an error if this node does not see the newest checkpoint of a job. One that
 // a host without its mount has written replaces nothing: what is older must stay.
-func (x *Exporter) seesNewest(ctx context.Context, job, directory string) error {
+func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID string) error {
 	newest := func() (files []string) {
 		x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { files = m.NewestFiles(job) })
 		return files
@@ -49,7 +49,7 @@ func (x *Exporter) seesNewest(ctx context.Context, job, directory string) error 
 		if err != nil {
 			return err
 		}
-		if err = seen(ctx, storage.Sub(dir, job), files); err == nil {
+		if err = seen(ctx, storage.Sub(dir, directoryID), files); err == nil {
 			return nil
 		}
 		now := newest()
@@ -81,7 +81,7 @@ func (x *Exporter) deleteNamed(ctx context.Context, d coordinator.Deletion) erro
 	if err != nil {
 		return err
 	}
-	s := storage.Sub(dir, d.JobID)
+	s := storage.Sub(dir, d.DirectoryID)
 	for files := range slices.Chunk(d.Files, deletionBatch) {
 		for _, f := range files {
 			if below, whole := strings.CutSuffix(f, "/"); whole {
@@ -109,7 +109,7 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 	if err != nil {
 		return err
 	}
-	s := storage.Sub(dir, d.JobID)
+	s := storage.Sub(dir, d.DirectoryID)
 	n, others, err := storage.DeleteOwn(ctx, s, "", snapshots.IsJobFile)
 	if err != nil {
 		return err

@@ -85,7 +85,7 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 			return x.delete(t.Context(), &exportTask{}, d)
 		},
 		"orphans": func(x *Exporter, d coordinator.Deletion) error {
-			return x.collect(t.Context(), &exportTask{}, coordinator.JobDirectory{JobID: d.JobID, Directory: d.Directory})
+			return x.collect(t.Context(), &exportTask{}, coordinator.JobDirectory{JobID: d.JobID, DirectoryID: d.DirectoryID, Directory: d.Directory})
 		},
 		"the job has ended": func(x *Exporter, d coordinator.Deletion) error {
 			d.All = true
@@ -110,7 +110,7 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 		require.NoError(t, err)
 		d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
 		x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
-		if err := run(x, coordinator.Deletion{JobID: "job", Directory: "file://" + root}); err != nil {
+		if err := run(x, coordinator.Deletion{JobID: "job", DirectoryID: "job", Directory: "file://" + root}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		d.Close()

@@ -84,7 +84,7 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 		return "", err
 	}
 	to := snapshots.Target{
-		Files: storage.Sub(dir, snap.JobID), Dir: storage.CheckpointDir(snap.Checkpoint.Id),
+		Files: storage.Sub(dir, snap.DirectoryID), Dir: storage.CheckpointDir(snap.Checkpoint.Id),
 		Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT, Cluster: x.node.ClusterID(), Inline: int64(c.InlineThreshold),
 	}
 	url = storage.JoinURL(to.Files.URL(), to.Dir)

@@ -35,9 +35,9 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 	if err != nil {
 		return err
 	}
-	s := storage.Sub(dir, d.JobID)
+	s := storage.Sub(dir, d.DirectoryID)
 	if d.Kept == nil {
-		if err := x.seesNewest(ctx, d.JobID, d.Directory); err != nil {
+		if err := x.seesNewest(ctx, d.JobID, d.Directory, d.DirectoryID); err != nil {
 			return err
 		}
 	}

@@ -30,13 +30,13 @@ const (
 // Attempt holds the output of one attempt for the sinks that the host publishes. One goroutine runs the stream's requests in order. Like its
 // spool, it belongs to one attempt on one stream (rule E5).
 type Attempt struct {
-	spools         *Spools
-	JobID          string
-	Subtask, Token uint64
-	Config         *holdfastv1.CheckpointConfig
-	Sinks          []*holdfastv1.SinkId
-	Acked          func(through uint64)
-	Failed         func(e *holdfastv1.Error)
+	spools             *Spools
+	JobID, DirectoryID string
+	Subtask, Token     uint64
+	Config             *holdfastv1.CheckpointConfig
+	Sinks              []*holdfastv1.SinkId
+	Acked              func(through uint64)
+	Failed             func(e *holdfastv1.Error)
 
 	log   *slog.Logger
 	spool *spool.Spool

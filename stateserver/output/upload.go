@@ -55,7 +55,7 @@ func (o *Attempt) pendingID() (id uint64) {
 // answer.
 func (o *Attempt) write(ctx context.Context, checkpoint uint64, units []spool.Unit) ([]*internalv1.SinkOutputHandle, error) {
 	b := o.bounds()
-	files, err := o.spools.directories.Files(ctx, o.JobID, o.Subtask, o.Config, o.Token, checkpoint)
+	files, err := o.spools.directories.Files(ctx, o.DirectoryID, o.Subtask, o.Config, o.Token, checkpoint)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -118,6 +119,14 @@ func (f partFiles) Open(ctx context.Context, h *holdfastv1.StateHandle) (io.Read
 	}
 	return storage.Open(ctx, f.s, content)
 }
+
+// ReadAt implements [filestore.Storage].
+func (f partFiles) ReadAt(ctx context.Context, h *holdfastv1.StateHandle, p []byte, offset int64) error {
+	return storage.ReadRange(ctx, f.s, h.File, p, offset)
+}
+
+// Sources implements [backend.SourcedFiles].
+func (f partFiles) Sources() filestore.Sources { return filestore.Sources{Storage: f} }
 
 // handlesOf returns the files of a snapshot in the format of a backend's own.
 func handlesOf(x *holdfastv1.StateSnapshot) []*holdfastv1.StateHandle {

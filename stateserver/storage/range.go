@@ -1,6 +1,10 @@
 package storage
 
-import "fmt"
+import (
+	"context"
+	"fmt"
+	"io"
+)
 
 // CheckRange validates a read of length bytes at offset in a file of the given size, and returns the length; a negative length means up to the
 // end. A range beyond the end yields an error of kind ErrCorrupt that names the URL.
@@ -15,4 +19,16 @@ func CheckRange(url string, size, offset, length int64) (int64, error) {
 		}
 	}
 	return length, nil
+}
+
+// ReadRange fills p from an offset of a file, with one request.
+func ReadRange(ctx context.Context, s Storage, name string, p []byte, offset int64) error {
+	r, err := s.Open(ctx, name, offset, int64(len(p)))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	n, err := io.ReadFull(r, p)
+	MeterOf(ctx).addBytes(n)
+	return err
 }

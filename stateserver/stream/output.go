@@ -54,14 +54,18 @@ func (x *session) beginOutput(f facts) {
 		return
 	}
 	var spec *holdfastv1.JobSpec
-	x.view(func(m *coordinator.Machine) { spec = m.Describe(x.jobID).GetSpec() })
+	var subtask coordinator.SubtaskView
+	x.view(func(m *coordinator.Machine) {
+		spec = m.Describe(x.jobID).GetSpec()
+		subtask, _ = m.Subtask(h.subtask)
+	})
 	specs := publishedSinks(spec)
 	for i, s := range sinks {
 		out.sinks[s.Id] = outputSink{index: i, spec: specs[s.OperatorUid]}
 	}
 	token := h.token
 	out.host = &output.Attempt{
-		JobID: x.jobID, Subtask: h.subtask, Token: token, Config: spec.GetCheckpoint(), Sinks: sinks,
+		JobID: x.jobID, DirectoryID: subtask.DirectoryID, Subtask: h.subtask, Token: token, Config: spec.GetCheckpoint(), Sinks: sinks,
 		Acked: func(through uint64) { x.outputKept(token, through) }, Failed: func(e *holdfastv1.Error) { x.outputFailed(token, e) },
 	}
 	x.s.cfg.Spools.Begin(h.ctx, out.host)

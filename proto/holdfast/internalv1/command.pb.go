@@ -950,7 +950,9 @@ type AckCheckpoint struct {
 	// As in Ready.
 	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	// As in Ready.
-	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	Totals []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	// Handles that repeat those of the base, in rising order. They are left out of handles.
+	Runs          []*HandleRun `protobuf:"bytes,80,rep,name=runs,proto3" json:"runs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1083,6 +1085,76 @@ func (x *AckCheckpoint) GetTotals() []*v1.OperatorTotals {
 	return nil
 }
 
+func (x *AckCheckpoint) GetRuns() []*HandleRun {
+	if x != nil {
+		return x.Runs
+	}
+	return nil
+}
+
+// HandleRun stands for consecutive handles of an ack's base.
+type HandleRun struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The position of the first one among all handles of the ack.
+	At uint32 `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
+	// Its position among the state backend's handles in the base.
+	From          uint32 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandleRun) Reset() {
+	*x = HandleRun{}
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandleRun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandleRun) ProtoMessage() {}
+
+func (x *HandleRun) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandleRun.ProtoReflect.Descriptor instead.
+func (*HandleRun) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *HandleRun) GetAt() uint32 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *HandleRun) GetFrom() uint32 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *HandleRun) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // AckPart carries handles that do not fit into the ack. Parts are numbered from 0
 // and kept with the pending checkpoint.
 type AckPart struct {
@@ -1100,7 +1172,7 @@ type AckPart struct {
 
 func (x *AckPart) Reset() {
 	*x = AckPart{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[4]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1112,7 +1184,7 @@ func (x *AckPart) String() string {
 func (*AckPart) ProtoMessage() {}
 
 func (x *AckPart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[4]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1125,7 +1197,7 @@ func (x *AckPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckPart.ProtoReflect.Descriptor instead.
 func (*AckPart) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AckPart) GetSubtaskId() uint64 {
@@ -1183,7 +1255,7 @@ type AckOutput struct {
 
 func (x *AckOutput) Reset() {
 	*x = AckOutput{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[5]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1195,7 +1267,7 @@ func (x *AckOutput) String() string {
 func (*AckOutput) ProtoMessage() {}
 
 func (x *AckOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[5]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1208,7 +1280,7 @@ func (x *AckOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckOutput.ProtoReflect.Descriptor instead.
 func (*AckOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AckOutput) GetSubtaskId() uint64 {
@@ -1274,7 +1346,7 @@ type SinkOutputHandle struct {
 
 func (x *SinkOutputHandle) Reset() {
 	*x = SinkOutputHandle{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[6]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1358,7 @@ func (x *SinkOutputHandle) String() string {
 func (*SinkOutputHandle) ProtoMessage() {}
 
 func (x *SinkOutputHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[6]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1371,7 @@ func (x *SinkOutputHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkOutputHandle.ProtoReflect.Descriptor instead.
 func (*SinkOutputHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SinkOutputHandle) GetOperatorUid() string {
@@ -1345,7 +1417,7 @@ type AssignPublishers struct {
 
 func (x *AssignPublishers) Reset() {
 	*x = AssignPublishers{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[7]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1429,7 @@ func (x *AssignPublishers) String() string {
 func (*AssignPublishers) ProtoMessage() {}
 
 func (x *AssignPublishers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[7]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1442,7 @@ func (x *AssignPublishers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignPublishers.ProtoReflect.Descriptor instead.
 func (*AssignPublishers) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AssignPublishers) GetJobId() string {
@@ -1414,7 +1486,7 @@ type PublisherTarget struct {
 
 func (x *PublisherTarget) Reset() {
 	*x = PublisherTarget{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[8]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1426,7 +1498,7 @@ func (x *PublisherTarget) String() string {
 func (*PublisherTarget) ProtoMessage() {}
 
 func (x *PublisherTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[8]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1439,7 +1511,7 @@ func (x *PublisherTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublisherTarget.ProtoReflect.Descriptor instead.
 func (*PublisherTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PublisherTarget) GetSinkId() string {
@@ -1497,7 +1569,7 @@ type RecordSink struct {
 
 func (x *RecordSink) Reset() {
 	*x = RecordSink{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[9]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1509,7 +1581,7 @@ func (x *RecordSink) String() string {
 func (*RecordSink) ProtoMessage() {}
 
 func (x *RecordSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[9]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1522,7 +1594,7 @@ func (x *RecordSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSink.ProtoReflect.Descriptor instead.
 func (*RecordSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RecordSink) GetJobId() string {
@@ -1680,7 +1752,7 @@ type ResolveSink struct {
 
 func (x *ResolveSink) Reset() {
 	*x = ResolveSink{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[10]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1764,7 @@ func (x *ResolveSink) String() string {
 func (*ResolveSink) ProtoMessage() {}
 
 func (x *ResolveSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[10]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1777,7 @@ func (x *ResolveSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSink.ProtoReflect.Descriptor instead.
 func (*ResolveSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ResolveSink) GetJobId() string {
@@ -1761,7 +1833,7 @@ type RedirectSink struct {
 
 func (x *RedirectSink) Reset() {
 	*x = RedirectSink{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[11]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1773,7 +1845,7 @@ func (x *RedirectSink) String() string {
 func (*RedirectSink) ProtoMessage() {}
 
 func (x *RedirectSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[11]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1786,7 +1858,7 @@ func (x *RedirectSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSink.ProtoReflect.Descriptor instead.
 func (*RedirectSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RedirectSink) GetJobId() string {
@@ -1847,7 +1919,7 @@ type DiscardOutput struct {
 
 func (x *DiscardOutput) Reset() {
 	*x = DiscardOutput{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[12]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +1931,7 @@ func (x *DiscardOutput) String() string {
 func (*DiscardOutput) ProtoMessage() {}
 
 func (x *DiscardOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[12]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +1944,7 @@ func (x *DiscardOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutput.ProtoReflect.Descriptor instead.
 func (*DiscardOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DiscardOutput) GetJobId() string {
@@ -1934,7 +2006,7 @@ type LoadState struct {
 
 func (x *LoadState) Reset() {
 	*x = LoadState{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[13]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1946,7 +2018,7 @@ func (x *LoadState) String() string {
 func (*LoadState) ProtoMessage() {}
 
 func (x *LoadState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[13]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1959,7 +2031,7 @@ func (x *LoadState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadState.ProtoReflect.Descriptor instead.
 func (*LoadState) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LoadState) GetSubtaskId() uint64 {
@@ -2014,7 +2086,7 @@ type FilesDeleted struct {
 
 func (x *FilesDeleted) Reset() {
 	*x = FilesDeleted{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[14]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2026,7 +2098,7 @@ func (x *FilesDeleted) String() string {
 func (*FilesDeleted) ProtoMessage() {}
 
 func (x *FilesDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[14]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2039,7 +2111,7 @@ func (x *FilesDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilesDeleted.ProtoReflect.Descriptor instead.
 func (*FilesDeleted) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FilesDeleted) GetJobId() string {
@@ -2094,7 +2166,7 @@ type RecordExport struct {
 
 func (x *RecordExport) Reset() {
 	*x = RecordExport{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2178,7 @@ func (x *RecordExport) String() string {
 func (*RecordExport) ProtoMessage() {}
 
 func (x *RecordExport) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2191,7 @@ func (x *RecordExport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordExport.ProtoReflect.Descriptor instead.
 func (*RecordExport) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RecordExport) GetJobId() string {
@@ -2180,7 +2252,7 @@ type LoseHost struct {
 
 func (x *LoseHost) Reset() {
 	*x = LoseHost{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2192,7 +2264,7 @@ func (x *LoseHost) String() string {
 func (*LoseHost) ProtoMessage() {}
 
 func (x *LoseHost) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2205,7 +2277,7 @@ func (x *LoseHost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoseHost.ProtoReflect.Descriptor instead.
 func (*LoseHost) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LoseHost) GetNodeId() string {
@@ -2266,7 +2338,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2350,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2363,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Finish) GetSubtaskId() uint64 {
@@ -2377,7 +2449,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2461,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2474,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Assign) GetJobId() string {
@@ -2442,7 +2514,7 @@ type AssignTarget struct {
 
 func (x *AssignTarget) Reset() {
 	*x = AssignTarget{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2526,7 @@ func (x *AssignTarget) String() string {
 func (*AssignTarget) ProtoMessage() {}
 
 func (x *AssignTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2539,7 @@ func (x *AssignTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignTarget.ProtoReflect.Descriptor instead.
 func (*AssignTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AssignTarget) GetSubtaskId() uint64 {
@@ -2534,7 +2606,7 @@ type ResumeSubtask struct {
 
 func (x *ResumeSubtask) Reset() {
 	*x = ResumeSubtask{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2546,7 +2618,7 @@ func (x *ResumeSubtask) String() string {
 func (*ResumeSubtask) ProtoMessage() {}
 
 func (x *ResumeSubtask) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2559,7 +2631,7 @@ func (x *ResumeSubtask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeSubtask.ProtoReflect.Descriptor instead.
 func (*ResumeSubtask) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ResumeSubtask) GetSubtaskId() uint64 {
@@ -2629,7 +2701,7 @@ type BeginCheckpoint struct {
 
 func (x *BeginCheckpoint) Reset() {
 	*x = BeginCheckpoint{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2713,7 @@ func (x *BeginCheckpoint) String() string {
 func (*BeginCheckpoint) ProtoMessage() {}
 
 func (x *BeginCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2726,7 @@ func (x *BeginCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginCheckpoint.ProtoReflect.Descriptor instead.
 func (*BeginCheckpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BeginCheckpoint) GetJobId() string {
@@ -2741,7 +2813,7 @@ type AbortCheckpoint struct {
 
 func (x *AbortCheckpoint) Reset() {
 	*x = AbortCheckpoint{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2753,7 +2825,7 @@ func (x *AbortCheckpoint) String() string {
 func (*AbortCheckpoint) ProtoMessage() {}
 
 func (x *AbortCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2766,7 +2838,7 @@ func (x *AbortCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortCheckpoint.ProtoReflect.Descriptor instead.
 func (*AbortCheckpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AbortCheckpoint) GetJobId() string {
@@ -2841,7 +2913,7 @@ type SubmitJob struct {
 
 func (x *SubmitJob) Reset() {
 	*x = SubmitJob{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2853,7 +2925,7 @@ func (x *SubmitJob) String() string {
 func (*SubmitJob) ProtoMessage() {}
 
 func (x *SubmitJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2866,7 +2938,7 @@ func (x *SubmitJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitJob.ProtoReflect.Descriptor instead.
 func (*SubmitJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SubmitJob) GetSpec() *v1.JobSpec {
@@ -3004,7 +3076,7 @@ type TakeOver struct {
 
 func (x *TakeOver) Reset() {
 	*x = TakeOver{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3016,7 +3088,7 @@ func (x *TakeOver) String() string {
 func (*TakeOver) ProtoMessage() {}
 
 func (x *TakeOver) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3029,7 +3101,7 @@ func (x *TakeOver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOver.ProtoReflect.Descriptor instead.
 func (*TakeOver) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TakeOver) GetJobId() string {
@@ -3078,7 +3150,7 @@ type Rollback struct {
 
 func (x *Rollback) Reset() {
 	*x = Rollback{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3090,7 +3162,7 @@ func (x *Rollback) String() string {
 func (*Rollback) ProtoMessage() {}
 
 func (x *Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3103,7 +3175,7 @@ func (x *Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rollback.ProtoReflect.Descriptor instead.
 func (*Rollback) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Rollback) GetJobId() string {
@@ -3172,7 +3244,7 @@ type RescaleJob struct {
 
 func (x *RescaleJob) Reset() {
 	*x = RescaleJob{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3184,7 +3256,7 @@ func (x *RescaleJob) String() string {
 func (*RescaleJob) ProtoMessage() {}
 
 func (x *RescaleJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3197,7 +3269,7 @@ func (x *RescaleJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleJob.ProtoReflect.Descriptor instead.
 func (*RescaleJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RescaleJob) GetJobId() string {
@@ -3247,7 +3319,7 @@ type LockJob struct {
 
 func (x *LockJob) Reset() {
 	*x = LockJob{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3331,7 @@ func (x *LockJob) String() string {
 func (*LockJob) ProtoMessage() {}
 
 func (x *LockJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3344,7 @@ func (x *LockJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockJob.ProtoReflect.Descriptor instead.
 func (*LockJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LockJob) GetJobId() string {
@@ -3315,7 +3387,7 @@ type GiveUpCandidate struct {
 
 func (x *GiveUpCandidate) Reset() {
 	*x = GiveUpCandidate{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3327,7 +3399,7 @@ func (x *GiveUpCandidate) String() string {
 func (*GiveUpCandidate) ProtoMessage() {}
 
 func (x *GiveUpCandidate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3340,7 +3412,7 @@ func (x *GiveUpCandidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GiveUpCandidate.ProtoReflect.Descriptor instead.
 func (*GiveUpCandidate) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GiveUpCandidate) GetJobId() string {
@@ -3379,7 +3451,7 @@ type MarkUnattended struct {
 
 func (x *MarkUnattended) Reset() {
 	*x = MarkUnattended{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3463,7 @@ func (x *MarkUnattended) String() string {
 func (*MarkUnattended) ProtoMessage() {}
 
 func (x *MarkUnattended) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3476,7 @@ func (x *MarkUnattended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkUnattended.ProtoReflect.Descriptor instead.
 func (*MarkUnattended) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *MarkUnattended) GetJobId() string {
@@ -3452,7 +3524,7 @@ type SeekSource struct {
 
 func (x *SeekSource) Reset() {
 	*x = SeekSource{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3464,7 +3536,7 @@ func (x *SeekSource) String() string {
 func (*SeekSource) ProtoMessage() {}
 
 func (x *SeekSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3477,7 +3549,7 @@ func (x *SeekSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSource.ProtoReflect.Descriptor instead.
 func (*SeekSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SeekSource) GetJobId() string {
@@ -3534,7 +3606,7 @@ type DropKeptState struct {
 
 func (x *DropKeptState) Reset() {
 	*x = DropKeptState{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3546,7 +3618,7 @@ func (x *DropKeptState) String() string {
 func (*DropKeptState) ProtoMessage() {}
 
 func (x *DropKeptState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3559,7 +3631,7 @@ func (x *DropKeptState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropKeptState.ProtoReflect.Descriptor instead.
 func (*DropKeptState) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DropKeptState) GetJobId() string {
@@ -3612,7 +3684,7 @@ type Restore struct {
 
 func (x *Restore) Reset() {
 	*x = Restore{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3696,7 @@ func (x *Restore) String() string {
 func (*Restore) ProtoMessage() {}
 
 func (x *Restore) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3637,7 +3709,7 @@ func (x *Restore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restore.ProtoReflect.Descriptor instead.
 func (*Restore) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Restore) GetFrom() *v1.RestoreFrom {
@@ -3745,7 +3817,7 @@ type RestoredTime struct {
 
 func (x *RestoredTime) Reset() {
 	*x = RestoredTime{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3757,7 +3829,7 @@ func (x *RestoredTime) String() string {
 func (*RestoredTime) ProtoMessage() {}
 
 func (x *RestoredTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3770,7 +3842,7 @@ func (x *RestoredTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredTime.ProtoReflect.Descriptor instead.
 func (*RestoredTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RestoredTime) GetOperatorUid() string {
@@ -3815,7 +3887,7 @@ type RestorePositions struct {
 
 func (x *RestorePositions) Reset() {
 	*x = RestorePositions{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3827,7 +3899,7 @@ func (x *RestorePositions) String() string {
 func (*RestorePositions) ProtoMessage() {}
 
 func (x *RestorePositions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +3912,7 @@ func (x *RestorePositions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePositions.ProtoReflect.Descriptor instead.
 func (*RestorePositions) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RestorePositions) GetOperatorUid() string {
@@ -3879,7 +3951,7 @@ type CancelJob struct {
 
 func (x *CancelJob) Reset() {
 	*x = CancelJob{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3891,7 +3963,7 @@ func (x *CancelJob) String() string {
 func (*CancelJob) ProtoMessage() {}
 
 func (x *CancelJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3904,7 +3976,7 @@ func (x *CancelJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJob.ProtoReflect.Descriptor instead.
 func (*CancelJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CancelJob) GetJobId() string {
@@ -3954,7 +4026,7 @@ type ResumeJob struct {
 
 func (x *ResumeJob) Reset() {
 	*x = ResumeJob{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3966,7 +4038,7 @@ func (x *ResumeJob) String() string {
 func (*ResumeJob) ProtoMessage() {}
 
 func (x *ResumeJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3979,7 +4051,7 @@ func (x *ResumeJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeJob.ProtoReflect.Descriptor instead.
 func (*ResumeJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ResumeJob) GetJobId() string {
@@ -4028,7 +4100,7 @@ type RecordSplits struct {
 
 func (x *RecordSplits) Reset() {
 	*x = RecordSplits{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4040,7 +4112,7 @@ func (x *RecordSplits) String() string {
 func (*RecordSplits) ProtoMessage() {}
 
 func (x *RecordSplits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4053,7 +4125,7 @@ func (x *RecordSplits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSplits.ProtoReflect.Descriptor instead.
 func (*RecordSplits) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RecordSplits) GetJobId() string {
@@ -4123,7 +4195,7 @@ type FailSubtask struct {
 
 func (x *FailSubtask) Reset() {
 	*x = FailSubtask{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4207,7 @@ func (x *FailSubtask) String() string {
 func (*FailSubtask) ProtoMessage() {}
 
 func (x *FailSubtask) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4220,7 @@ func (x *FailSubtask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailSubtask.ProtoReflect.Descriptor instead.
 func (*FailSubtask) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FailSubtask) GetSubtaskId() uint64 {
@@ -4225,7 +4297,7 @@ type LoseSubtask struct {
 
 func (x *LoseSubtask) Reset() {
 	*x = LoseSubtask{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4309,7 @@ func (x *LoseSubtask) String() string {
 func (*LoseSubtask) ProtoMessage() {}
 
 func (x *LoseSubtask) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4322,7 @@ func (x *LoseSubtask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoseSubtask.ProtoReflect.Descriptor instead.
 func (*LoseSubtask) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LoseSubtask) GetSubtaskId() uint64 {
@@ -4329,7 +4401,7 @@ type LostSubtask struct {
 
 func (x *LostSubtask) Reset() {
 	*x = LostSubtask{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4413,7 @@ func (x *LostSubtask) String() string {
 func (*LostSubtask) ProtoMessage() {}
 
 func (x *LostSubtask) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4426,7 @@ func (x *LostSubtask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostSubtask.ProtoReflect.Descriptor instead.
 func (*LostSubtask) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LostSubtask) GetSubtaskId() uint64 {
@@ -4412,7 +4484,7 @@ type RegisterNode struct {
 
 func (x *RegisterNode) Reset() {
 	*x = RegisterNode{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[41]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4496,7 @@ func (x *RegisterNode) String() string {
 func (*RegisterNode) ProtoMessage() {}
 
 func (x *RegisterNode) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[41]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4509,7 @@ func (x *RegisterNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterNode.ProtoReflect.Descriptor instead.
 func (*RegisterNode) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RegisterNode) GetNodeId() string {
@@ -4528,7 +4600,7 @@ type ForgetNode struct {
 
 func (x *ForgetNode) Reset() {
 	*x = ForgetNode{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[42]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4540,7 +4612,7 @@ func (x *ForgetNode) String() string {
 func (*ForgetNode) ProtoMessage() {}
 
 func (x *ForgetNode) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[42]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4553,7 +4625,7 @@ func (x *ForgetNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetNode.ProtoReflect.Descriptor instead.
 func (*ForgetNode) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ForgetNode) GetNodeId() string {
@@ -4579,7 +4651,7 @@ type MarkHash struct {
 
 func (x *MarkHash) Reset() {
 	*x = MarkHash{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[43]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4591,7 +4663,7 @@ func (x *MarkHash) String() string {
 func (*MarkHash) ProtoMessage() {}
 
 func (x *MarkHash) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[43]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4604,7 +4676,7 @@ func (x *MarkHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkHash.ProtoReflect.Descriptor instead.
 func (*MarkHash) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{44}
 }
 
 // SetClusterVersion raises the cluster version. It is proposed when every member
@@ -4618,7 +4690,7 @@ type SetClusterVersion struct {
 
 func (x *SetClusterVersion) Reset() {
 	*x = SetClusterVersion{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[44]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +4702,7 @@ func (x *SetClusterVersion) String() string {
 func (*SetClusterVersion) ProtoMessage() {}
 
 func (x *SetClusterVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[44]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +4715,7 @@ func (x *SetClusterVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterVersion.ProtoReflect.Descriptor instead.
 func (*SetClusterVersion) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetClusterVersion) GetVersion() uint32 {
@@ -4675,7 +4747,7 @@ type CommandResult struct {
 
 func (x *CommandResult) Reset() {
 	*x = CommandResult{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[45]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4687,7 +4759,7 @@ func (x *CommandResult) String() string {
 func (*CommandResult) ProtoMessage() {}
 
 func (x *CommandResult) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[45]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4700,7 +4772,7 @@ func (x *CommandResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommandResult.ProtoReflect.Descriptor instead.
 func (*CommandResult) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CommandResult) GetError() *v1.Error {
@@ -4771,7 +4843,7 @@ type SetRules struct {
 
 func (x *SetRules) Reset() {
 	*x = SetRules{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[46]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +4855,7 @@ func (x *SetRules) String() string {
 func (*SetRules) ProtoMessage() {}
 
 func (x *SetRules) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[46]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +4868,7 @@ func (x *SetRules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRules.ProtoReflect.Descriptor instead.
 func (*SetRules) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetRules) GetRules() *v1.Rules {
@@ -4825,7 +4897,7 @@ type SetQuota struct {
 
 func (x *SetQuota) Reset() {
 	*x = SetQuota{}
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[47]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +4909,7 @@ func (x *SetQuota) String() string {
 func (*SetQuota) ProtoMessage() {}
 
 func (x *SetQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_command_proto_msgTypes[47]
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +4922,7 @@ func (x *SetQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuota.ProtoReflect.Descriptor instead.
 func (*SetQuota) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SetQuota) GetQuota() *v1.Quota {
@@ -4952,7 +5024,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x06jitter\x18\n" +
 	" \x01(\x01R\x06jitter\x121\n" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xce\x04\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x83\x05\n" +
 	"\rAckCheckpoint\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -4970,7 +5042,12 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\atime_ms\x18\v \x01(\x03R\x06timeMs\x129\n" +
 	"\x05times\x18\f \x01(\v2#.holdfast.v1.SubtaskCheckpointTimesR\x05times\x121\n" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xba\x01\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x123\n" +
+	"\x04runs\x18P \x03(\v2\x1f.holdfast.internal.v1.HandleRunR\x04runs\"E\n" +
+	"\tHandleRun\x12\x0e\n" +
+	"\x02at\x18\x01 \x01(\rR\x02at\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\rR\x04from\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\"\xba\x01\n" +
 	"\aAckPart\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -5338,188 +5415,190 @@ func file_holdfast_internal_v1_command_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_command_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*Command)(nil),                   // 0: holdfast.internal.v1.Command
 	(*Flush)(nil),                     // 1: holdfast.internal.v1.Flush
 	(*Ready)(nil),                     // 2: holdfast.internal.v1.Ready
 	(*AckCheckpoint)(nil),             // 3: holdfast.internal.v1.AckCheckpoint
-	(*AckPart)(nil),                   // 4: holdfast.internal.v1.AckPart
-	(*AckOutput)(nil),                 // 5: holdfast.internal.v1.AckOutput
-	(*SinkOutputHandle)(nil),          // 6: holdfast.internal.v1.SinkOutputHandle
-	(*AssignPublishers)(nil),          // 7: holdfast.internal.v1.AssignPublishers
-	(*PublisherTarget)(nil),           // 8: holdfast.internal.v1.PublisherTarget
-	(*RecordSink)(nil),                // 9: holdfast.internal.v1.RecordSink
-	(*ResolveSink)(nil),               // 10: holdfast.internal.v1.ResolveSink
-	(*RedirectSink)(nil),              // 11: holdfast.internal.v1.RedirectSink
-	(*DiscardOutput)(nil),             // 12: holdfast.internal.v1.DiscardOutput
-	(*LoadState)(nil),                 // 13: holdfast.internal.v1.LoadState
-	(*FilesDeleted)(nil),              // 14: holdfast.internal.v1.FilesDeleted
-	(*RecordExport)(nil),              // 15: holdfast.internal.v1.RecordExport
-	(*LoseHost)(nil),                  // 16: holdfast.internal.v1.LoseHost
-	(*Finish)(nil),                    // 17: holdfast.internal.v1.Finish
-	(*Assign)(nil),                    // 18: holdfast.internal.v1.Assign
-	(*AssignTarget)(nil),              // 19: holdfast.internal.v1.AssignTarget
-	(*ResumeSubtask)(nil),             // 20: holdfast.internal.v1.ResumeSubtask
-	(*BeginCheckpoint)(nil),           // 21: holdfast.internal.v1.BeginCheckpoint
-	(*AbortCheckpoint)(nil),           // 22: holdfast.internal.v1.AbortCheckpoint
-	(*SubmitJob)(nil),                 // 23: holdfast.internal.v1.SubmitJob
-	(*TakeOver)(nil),                  // 24: holdfast.internal.v1.TakeOver
-	(*Rollback)(nil),                  // 25: holdfast.internal.v1.Rollback
-	(*RescaleJob)(nil),                // 26: holdfast.internal.v1.RescaleJob
-	(*LockJob)(nil),                   // 27: holdfast.internal.v1.LockJob
-	(*GiveUpCandidate)(nil),           // 28: holdfast.internal.v1.GiveUpCandidate
-	(*MarkUnattended)(nil),            // 29: holdfast.internal.v1.MarkUnattended
-	(*SeekSource)(nil),                // 30: holdfast.internal.v1.SeekSource
-	(*DropKeptState)(nil),             // 31: holdfast.internal.v1.DropKeptState
-	(*Restore)(nil),                   // 32: holdfast.internal.v1.Restore
-	(*RestoredTime)(nil),              // 33: holdfast.internal.v1.RestoredTime
-	(*RestorePositions)(nil),          // 34: holdfast.internal.v1.RestorePositions
-	(*CancelJob)(nil),                 // 35: holdfast.internal.v1.CancelJob
-	(*ResumeJob)(nil),                 // 36: holdfast.internal.v1.ResumeJob
-	(*RecordSplits)(nil),              // 37: holdfast.internal.v1.RecordSplits
-	(*FailSubtask)(nil),               // 38: holdfast.internal.v1.FailSubtask
-	(*LoseSubtask)(nil),               // 39: holdfast.internal.v1.LoseSubtask
-	(*LostSubtask)(nil),               // 40: holdfast.internal.v1.LostSubtask
-	(*RegisterNode)(nil),              // 41: holdfast.internal.v1.RegisterNode
-	(*ForgetNode)(nil),                // 42: holdfast.internal.v1.ForgetNode
-	(*MarkHash)(nil),                  // 43: holdfast.internal.v1.MarkHash
-	(*SetClusterVersion)(nil),         // 44: holdfast.internal.v1.SetClusterVersion
-	(*CommandResult)(nil),             // 45: holdfast.internal.v1.CommandResult
-	(*SetRules)(nil),                  // 46: holdfast.internal.v1.SetRules
-	(*SetQuota)(nil),                  // 47: holdfast.internal.v1.SetQuota
-	(*v1.FlushSection)(nil),           // 48: holdfast.v1.FlushSection
-	(*v1.Position)(nil),               // 49: holdfast.v1.Position
-	(*v1.SubtaskCheckpointTimes)(nil), // 50: holdfast.v1.SubtaskCheckpointTimes
-	(*v1.StateHandle)(nil),            // 51: holdfast.v1.StateHandle
-	(*v1.Error)(nil),                  // 52: holdfast.v1.Error
-	(*v1.KeyType)(nil),                // 53: holdfast.v1.KeyType
-	(*v1.OperatorTotals)(nil),         // 54: holdfast.v1.OperatorTotals
-	(*v1.OutputUnit)(nil),             // 55: holdfast.v1.OutputUnit
-	(*v1.SinkSpec)(nil),               // 56: holdfast.v1.SinkSpec
-	(v1.CheckpointTrigger)(0),         // 57: holdfast.v1.CheckpointTrigger
-	(v1.CheckpointKind)(0),            // 58: holdfast.v1.CheckpointKind
-	(v1.BarrierThen)(0),               // 59: holdfast.v1.BarrierThen
-	(*v1.JobSpec)(nil),                // 60: holdfast.v1.JobSpec
-	(*v1.ParallelismOverride)(nil),    // 61: holdfast.v1.ParallelismOverride
-	(*v1.RestoreFrom)(nil),            // 62: holdfast.v1.RestoreFrom
-	(*v1.SinkSnapshot)(nil),           // 63: holdfast.v1.SinkSnapshot
-	(*v1.ClosedWindows)(nil),          // 64: holdfast.v1.ClosedWindows
-	(*v1.ReachedTime)(nil),            // 65: holdfast.v1.ReachedTime
-	(*v1.Split)(nil),                  // 66: holdfast.v1.Split
-	(*v1.CreatedTopic)(nil),           // 67: holdfast.v1.CreatedTopic
-	(v1.FailureClass)(0),              // 68: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 69: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 70: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 71: holdfast.v1.Rules
-	(*v1.Quota)(nil),                  // 72: holdfast.v1.Quota
+	(*HandleRun)(nil),                 // 4: holdfast.internal.v1.HandleRun
+	(*AckPart)(nil),                   // 5: holdfast.internal.v1.AckPart
+	(*AckOutput)(nil),                 // 6: holdfast.internal.v1.AckOutput
+	(*SinkOutputHandle)(nil),          // 7: holdfast.internal.v1.SinkOutputHandle
+	(*AssignPublishers)(nil),          // 8: holdfast.internal.v1.AssignPublishers
+	(*PublisherTarget)(nil),           // 9: holdfast.internal.v1.PublisherTarget
+	(*RecordSink)(nil),                // 10: holdfast.internal.v1.RecordSink
+	(*ResolveSink)(nil),               // 11: holdfast.internal.v1.ResolveSink
+	(*RedirectSink)(nil),              // 12: holdfast.internal.v1.RedirectSink
+	(*DiscardOutput)(nil),             // 13: holdfast.internal.v1.DiscardOutput
+	(*LoadState)(nil),                 // 14: holdfast.internal.v1.LoadState
+	(*FilesDeleted)(nil),              // 15: holdfast.internal.v1.FilesDeleted
+	(*RecordExport)(nil),              // 16: holdfast.internal.v1.RecordExport
+	(*LoseHost)(nil),                  // 17: holdfast.internal.v1.LoseHost
+	(*Finish)(nil),                    // 18: holdfast.internal.v1.Finish
+	(*Assign)(nil),                    // 19: holdfast.internal.v1.Assign
+	(*AssignTarget)(nil),              // 20: holdfast.internal.v1.AssignTarget
+	(*ResumeSubtask)(nil),             // 21: holdfast.internal.v1.ResumeSubtask
+	(*BeginCheckpoint)(nil),           // 22: holdfast.internal.v1.BeginCheckpoint
+	(*AbortCheckpoint)(nil),           // 23: holdfast.internal.v1.AbortCheckpoint
+	(*SubmitJob)(nil),                 // 24: holdfast.internal.v1.SubmitJob
+	(*TakeOver)(nil),                  // 25: holdfast.internal.v1.TakeOver
+	(*Rollback)(nil),                  // 26: holdfast.internal.v1.Rollback
+	(*RescaleJob)(nil),                // 27: holdfast.internal.v1.RescaleJob
+	(*LockJob)(nil),                   // 28: holdfast.internal.v1.LockJob
+	(*GiveUpCandidate)(nil),           // 29: holdfast.internal.v1.GiveUpCandidate
+	(*MarkUnattended)(nil),            // 30: holdfast.internal.v1.MarkUnattended
+	(*SeekSource)(nil),                // 31: holdfast.internal.v1.SeekSource
+	(*DropKeptState)(nil),             // 32: holdfast.internal.v1.DropKeptState
+	(*Restore)(nil),                   // 33: holdfast.internal.v1.Restore
+	(*RestoredTime)(nil),              // 34: holdfast.internal.v1.RestoredTime
+	(*RestorePositions)(nil),          // 35: holdfast.internal.v1.RestorePositions
+	(*CancelJob)(nil),                 // 36: holdfast.internal.v1.CancelJob
+	(*ResumeJob)(nil),                 // 37: holdfast.internal.v1.ResumeJob
+	(*RecordSplits)(nil),              // 38: holdfast.internal.v1.RecordSplits
+	(*FailSubtask)(nil),               // 39: holdfast.internal.v1.FailSubtask
+	(*LoseSubtask)(nil),               // 40: holdfast.internal.v1.LoseSubtask
+	(*LostSubtask)(nil),               // 41: holdfast.internal.v1.LostSubtask
+	(*RegisterNode)(nil),              // 42: holdfast.internal.v1.RegisterNode
+	(*ForgetNode)(nil),                // 43: holdfast.internal.v1.ForgetNode
+	(*MarkHash)(nil),                  // 44: holdfast.internal.v1.MarkHash
+	(*SetClusterVersion)(nil),         // 45: holdfast.internal.v1.SetClusterVersion
+	(*CommandResult)(nil),             // 46: holdfast.internal.v1.CommandResult
+	(*SetRules)(nil),                  // 47: holdfast.internal.v1.SetRules
+	(*SetQuota)(nil),                  // 48: holdfast.internal.v1.SetQuota
+	(*v1.FlushSection)(nil),           // 49: holdfast.v1.FlushSection
+	(*v1.Position)(nil),               // 50: holdfast.v1.Position
+	(*v1.SubtaskCheckpointTimes)(nil), // 51: holdfast.v1.SubtaskCheckpointTimes
+	(*v1.StateHandle)(nil),            // 52: holdfast.v1.StateHandle
+	(*v1.Error)(nil),                  // 53: holdfast.v1.Error
+	(*v1.KeyType)(nil),                // 54: holdfast.v1.KeyType
+	(*v1.OperatorTotals)(nil),         // 55: holdfast.v1.OperatorTotals
+	(*v1.OutputUnit)(nil),             // 56: holdfast.v1.OutputUnit
+	(*v1.SinkSpec)(nil),               // 57: holdfast.v1.SinkSpec
+	(v1.CheckpointTrigger)(0),         // 58: holdfast.v1.CheckpointTrigger
+	(v1.CheckpointKind)(0),            // 59: holdfast.v1.CheckpointKind
+	(v1.BarrierThen)(0),               // 60: holdfast.v1.BarrierThen
+	(*v1.JobSpec)(nil),                // 61: holdfast.v1.JobSpec
+	(*v1.ParallelismOverride)(nil),    // 62: holdfast.v1.ParallelismOverride
+	(*v1.RestoreFrom)(nil),            // 63: holdfast.v1.RestoreFrom
+	(*v1.SinkSnapshot)(nil),           // 64: holdfast.v1.SinkSnapshot
+	(*v1.ClosedWindows)(nil),          // 65: holdfast.v1.ClosedWindows
+	(*v1.ReachedTime)(nil),            // 66: holdfast.v1.ReachedTime
+	(*v1.Split)(nil),                  // 67: holdfast.v1.Split
+	(*v1.CreatedTopic)(nil),           // 68: holdfast.v1.CreatedTopic
+	(v1.FailureClass)(0),              // 69: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 70: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 71: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 72: holdfast.v1.Rules
+	(*v1.Quota)(nil),                  // 73: holdfast.v1.Quota
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,   // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
 	2,   // 1: holdfast.internal.v1.Command.ready:type_name -> holdfast.internal.v1.Ready
-	17,  // 2: holdfast.internal.v1.Command.finish:type_name -> holdfast.internal.v1.Finish
-	18,  // 3: holdfast.internal.v1.Command.assign:type_name -> holdfast.internal.v1.Assign
-	20,  // 4: holdfast.internal.v1.Command.resume_subtask:type_name -> holdfast.internal.v1.ResumeSubtask
-	21,  // 5: holdfast.internal.v1.Command.begin_checkpoint:type_name -> holdfast.internal.v1.BeginCheckpoint
-	22,  // 6: holdfast.internal.v1.Command.abort_checkpoint:type_name -> holdfast.internal.v1.AbortCheckpoint
-	23,  // 7: holdfast.internal.v1.Command.submit_job:type_name -> holdfast.internal.v1.SubmitJob
-	35,  // 8: holdfast.internal.v1.Command.cancel_job:type_name -> holdfast.internal.v1.CancelJob
-	36,  // 9: holdfast.internal.v1.Command.resume_job:type_name -> holdfast.internal.v1.ResumeJob
-	37,  // 10: holdfast.internal.v1.Command.record_splits:type_name -> holdfast.internal.v1.RecordSplits
-	38,  // 11: holdfast.internal.v1.Command.fail_subtask:type_name -> holdfast.internal.v1.FailSubtask
-	39,  // 12: holdfast.internal.v1.Command.lose_subtask:type_name -> holdfast.internal.v1.LoseSubtask
-	41,  // 13: holdfast.internal.v1.Command.register_node:type_name -> holdfast.internal.v1.RegisterNode
-	43,  // 14: holdfast.internal.v1.Command.mark_hash:type_name -> holdfast.internal.v1.MarkHash
-	44,  // 15: holdfast.internal.v1.Command.set_cluster_version:type_name -> holdfast.internal.v1.SetClusterVersion
+	18,  // 2: holdfast.internal.v1.Command.finish:type_name -> holdfast.internal.v1.Finish
+	19,  // 3: holdfast.internal.v1.Command.assign:type_name -> holdfast.internal.v1.Assign
+	21,  // 4: holdfast.internal.v1.Command.resume_subtask:type_name -> holdfast.internal.v1.ResumeSubtask
+	22,  // 5: holdfast.internal.v1.Command.begin_checkpoint:type_name -> holdfast.internal.v1.BeginCheckpoint
+	23,  // 6: holdfast.internal.v1.Command.abort_checkpoint:type_name -> holdfast.internal.v1.AbortCheckpoint
+	24,  // 7: holdfast.internal.v1.Command.submit_job:type_name -> holdfast.internal.v1.SubmitJob
+	36,  // 8: holdfast.internal.v1.Command.cancel_job:type_name -> holdfast.internal.v1.CancelJob
+	37,  // 9: holdfast.internal.v1.Command.resume_job:type_name -> holdfast.internal.v1.ResumeJob
+	38,  // 10: holdfast.internal.v1.Command.record_splits:type_name -> holdfast.internal.v1.RecordSplits
+	39,  // 11: holdfast.internal.v1.Command.fail_subtask:type_name -> holdfast.internal.v1.FailSubtask
+	40,  // 12: holdfast.internal.v1.Command.lose_subtask:type_name -> holdfast.internal.v1.LoseSubtask
+	42,  // 13: holdfast.internal.v1.Command.register_node:type_name -> holdfast.internal.v1.RegisterNode
+	44,  // 14: holdfast.internal.v1.Command.mark_hash:type_name -> holdfast.internal.v1.MarkHash
+	45,  // 15: holdfast.internal.v1.Command.set_cluster_version:type_name -> holdfast.internal.v1.SetClusterVersion
 	3,   // 16: holdfast.internal.v1.Command.ack_checkpoint:type_name -> holdfast.internal.v1.AckCheckpoint
-	4,   // 17: holdfast.internal.v1.Command.ack_part:type_name -> holdfast.internal.v1.AckPart
-	13,  // 18: holdfast.internal.v1.Command.load_state:type_name -> holdfast.internal.v1.LoadState
-	14,  // 19: holdfast.internal.v1.Command.files_deleted:type_name -> holdfast.internal.v1.FilesDeleted
-	15,  // 20: holdfast.internal.v1.Command.record_export:type_name -> holdfast.internal.v1.RecordExport
-	16,  // 21: holdfast.internal.v1.Command.lose_host:type_name -> holdfast.internal.v1.LoseHost
-	42,  // 22: holdfast.internal.v1.Command.forget_node:type_name -> holdfast.internal.v1.ForgetNode
-	5,   // 23: holdfast.internal.v1.Command.ack_output:type_name -> holdfast.internal.v1.AckOutput
-	7,   // 24: holdfast.internal.v1.Command.assign_publishers:type_name -> holdfast.internal.v1.AssignPublishers
-	9,   // 25: holdfast.internal.v1.Command.record_sink:type_name -> holdfast.internal.v1.RecordSink
-	10,  // 26: holdfast.internal.v1.Command.resolve_sink:type_name -> holdfast.internal.v1.ResolveSink
-	11,  // 27: holdfast.internal.v1.Command.redirect_sink:type_name -> holdfast.internal.v1.RedirectSink
-	12,  // 28: holdfast.internal.v1.Command.discard_output:type_name -> holdfast.internal.v1.DiscardOutput
-	24,  // 29: holdfast.internal.v1.Command.take_over:type_name -> holdfast.internal.v1.TakeOver
-	25,  // 30: holdfast.internal.v1.Command.rollback:type_name -> holdfast.internal.v1.Rollback
-	27,  // 31: holdfast.internal.v1.Command.lock_job:type_name -> holdfast.internal.v1.LockJob
-	28,  // 32: holdfast.internal.v1.Command.give_up_candidate:type_name -> holdfast.internal.v1.GiveUpCandidate
-	29,  // 33: holdfast.internal.v1.Command.mark_unattended:type_name -> holdfast.internal.v1.MarkUnattended
-	30,  // 34: holdfast.internal.v1.Command.seek_source:type_name -> holdfast.internal.v1.SeekSource
-	31,  // 35: holdfast.internal.v1.Command.drop_kept_state:type_name -> holdfast.internal.v1.DropKeptState
-	26,  // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
-	46,  // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
-	47,  // 38: holdfast.internal.v1.Command.set_quota:type_name -> holdfast.internal.v1.SetQuota
-	48,  // 39: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	49,  // 40: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
-	50,  // 41: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	51,  // 42: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
-	52,  // 43: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
-	53,  // 44: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
-	54,  // 45: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
-	49,  // 46: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
-	51,  // 47: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
-	50,  // 48: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	53,  // 49: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
-	54,  // 50: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
-	51,  // 51: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
-	6,   // 52: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	51,  // 53: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
-	8,   // 54: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
-	52,  // 55: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
-	55,  // 56: holdfast.internal.v1.RecordSink.packed:type_name -> holdfast.v1.OutputUnit
-	56,  // 57: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
-	48,  // 58: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
-	52,  // 59: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
-	52,  // 60: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
-	49,  // 61: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
-	51,  // 62: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
-	54,  // 63: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
-	19,  // 64: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
-	57,  // 65: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	58,  // 66: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	59,  // 67: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
-	52,  // 68: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
-	60,  // 69: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
-	32,  // 70: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
-	52,  // 71: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
-	52,  // 72: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
-	52,  // 73: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
-	61,  // 74: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
-	52,  // 75: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
-	49,  // 76: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
-	62,  // 77: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
-	34,  // 78: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
-	63,  // 79: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
-	53,  // 80: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
-	33,  // 81: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
-	54,  // 82: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
-	64,  // 83: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	65,  // 84: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
-	49,  // 85: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	66,  // 86: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	52,  // 87: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	67,  // 88: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
-	68,  // 89: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	52,  // 90: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	69,  // 91: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	52,  // 92: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	69,  // 93: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40,  // 94: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	69,  // 95: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	52,  // 96: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	70,  // 97: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	71,  // 98: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	72,  // 99: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
-	100, // [100:100] is the sub-list for method output_type
-	100, // [100:100] is the sub-list for method input_type
-	100, // [100:100] is the sub-list for extension type_name
-	100, // [100:100] is the sub-list for extension extendee
-	0,   // [0:100] is the sub-list for field type_name
+	5,   // 17: holdfast.internal.v1.Command.ack_part:type_name -> holdfast.internal.v1.AckPart
+	14,  // 18: holdfast.internal.v1.Command.load_state:type_name -> holdfast.internal.v1.LoadState
+	15,  // 19: holdfast.internal.v1.Command.files_deleted:type_name -> holdfast.internal.v1.FilesDeleted
+	16,  // 20: holdfast.internal.v1.Command.record_export:type_name -> holdfast.internal.v1.RecordExport
+	17,  // 21: holdfast.internal.v1.Command.lose_host:type_name -> holdfast.internal.v1.LoseHost
+	43,  // 22: holdfast.internal.v1.Command.forget_node:type_name -> holdfast.internal.v1.ForgetNode
+	6,   // 23: holdfast.internal.v1.Command.ack_output:type_name -> holdfast.internal.v1.AckOutput
+	8,   // 24: holdfast.internal.v1.Command.assign_publishers:type_name -> holdfast.internal.v1.AssignPublishers
+	10,  // 25: holdfast.internal.v1.Command.record_sink:type_name -> holdfast.internal.v1.RecordSink
+	11,  // 26: holdfast.internal.v1.Command.resolve_sink:type_name -> holdfast.internal.v1.ResolveSink
+	12,  // 27: holdfast.internal.v1.Command.redirect_sink:type_name -> holdfast.internal.v1.RedirectSink
+	13,  // 28: holdfast.internal.v1.Command.discard_output:type_name -> holdfast.internal.v1.DiscardOutput
+	25,  // 29: holdfast.internal.v1.Command.take_over:type_name -> holdfast.internal.v1.TakeOver
+	26,  // 30: holdfast.internal.v1.Command.rollback:type_name -> holdfast.internal.v1.Rollback
+	28,  // 31: holdfast.internal.v1.Command.lock_job:type_name -> holdfast.internal.v1.LockJob
+	29,  // 32: holdfast.internal.v1.Command.give_up_candidate:type_name -> holdfast.internal.v1.GiveUpCandidate
+	30,  // 33: holdfast.internal.v1.Command.mark_unattended:type_name -> holdfast.internal.v1.MarkUnattended
+	31,  // 34: holdfast.internal.v1.Command.seek_source:type_name -> holdfast.internal.v1.SeekSource
+	32,  // 35: holdfast.internal.v1.Command.drop_kept_state:type_name -> holdfast.internal.v1.DropKeptState
+	27,  // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
+	47,  // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
+	48,  // 38: holdfast.internal.v1.Command.set_quota:type_name -> holdfast.internal.v1.SetQuota
+	49,  // 39: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	50,  // 40: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
+	51,  // 41: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	52,  // 42: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
+	53,  // 43: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
+	54,  // 44: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
+	55,  // 45: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
+	50,  // 46: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
+	52,  // 47: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
+	51,  // 48: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	54,  // 49: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
+	55,  // 50: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
+	4,   // 51: holdfast.internal.v1.AckCheckpoint.runs:type_name -> holdfast.internal.v1.HandleRun
+	52,  // 52: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
+	7,   // 53: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	52,  // 54: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
+	9,   // 55: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
+	53,  // 56: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
+	56,  // 57: holdfast.internal.v1.RecordSink.packed:type_name -> holdfast.v1.OutputUnit
+	57,  // 58: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
+	49,  // 59: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
+	53,  // 60: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
+	53,  // 61: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
+	50,  // 62: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
+	52,  // 63: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
+	55,  // 64: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
+	20,  // 65: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
+	58,  // 66: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	59,  // 67: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	60,  // 68: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
+	53,  // 69: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
+	61,  // 70: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
+	33,  // 71: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
+	53,  // 72: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
+	53,  // 73: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
+	53,  // 74: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
+	62,  // 75: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
+	53,  // 76: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
+	50,  // 77: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
+	63,  // 78: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
+	35,  // 79: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
+	64,  // 80: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
+	54,  // 81: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
+	34,  // 82: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
+	55,  // 83: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
+	65,  // 84: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	66,  // 85: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
+	50,  // 86: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	67,  // 87: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	53,  // 88: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	68,  // 89: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
+	69,  // 90: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	53,  // 91: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	70,  // 92: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	53,  // 93: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	70,  // 94: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	41,  // 95: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	70,  // 96: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	53,  // 97: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	71,  // 98: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	72,  // 99: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	73,  // 100: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
+	101, // [101:101] is the sub-list for method output_type
+	101, // [101:101] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }
@@ -5568,22 +5647,22 @@ func file_holdfast_internal_v1_command_proto_init() {
 		(*Command_SetRules)(nil),
 		(*Command_SetQuota)(nil),
 	}
-	file_holdfast_internal_v1_command_proto_msgTypes[6].OneofWrappers = []any{}
-	file_holdfast_internal_v1_command_proto_msgTypes[9].OneofWrappers = []any{
+	file_holdfast_internal_v1_command_proto_msgTypes[7].OneofWrappers = []any{}
+	file_holdfast_internal_v1_command_proto_msgTypes[10].OneofWrappers = []any{
 		(*RecordSink_Opened)(nil),
 		(*RecordSink_Published)(nil),
 		(*RecordSink_Closed)(nil),
 		(*RecordSink_Problem)(nil),
 		(*RecordSink_Packed)(nil),
 	}
-	file_holdfast_internal_v1_command_proto_msgTypes[33].OneofWrappers = []any{}
+	file_holdfast_internal_v1_command_proto_msgTypes[34].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_command_proto_rawDesc), len(file_holdfast_internal_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

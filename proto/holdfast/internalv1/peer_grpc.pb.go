@@ -24,6 +24,7 @@ const (
 	PeerService_StateHash_FullMethodName      = "/holdfast.internal.v1.PeerService/StateHash"
 	PeerService_ReadIndex_FullMethodName      = "/holdfast.internal.v1.PeerService/ReadIndex"
 	PeerService_ReadState_FullMethodName      = "/holdfast.internal.v1.PeerService/ReadState"
+	PeerService_ReadFile_FullMethodName       = "/holdfast.internal.v1.PeerService/ReadFile"
 	PeerService_CheckDirectory_FullMethodName = "/holdfast.internal.v1.PeerService/CheckDirectory"
 	PeerService_FindOffsets_FullMethodName    = "/holdfast.internal.v1.PeerService/FindOffsets"
 	PeerService_Exchange_FullMethodName       = "/holdfast.internal.v1.PeerService/Exchange"
@@ -52,6 +53,8 @@ type PeerServiceClient interface {
 	// ReadState reads the working state of a subtask whose backend is on its host,
 	// from that host: keys, or a page in their order.
 	ReadState(ctx context.Context, in *ReadStateRequest, opts ...grpc.CallOption) (*ReadStateResponse, error)
+	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
+	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
 	// CheckDirectory looks on a node whether it sees the mark that another one has left
 	// in a directory for checkpoints.
 	CheckDirectory(ctx context.Context, in *CheckDirectoryRequest, opts ...grpc.CallOption) (*CheckDirectoryResponse, error)
@@ -123,6 +126,16 @@ func (c *peerServiceClient) ReadState(ctx context.Context, in *ReadStateRequest,
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReadStateResponse)
 	err := c.cc.Invoke(ctx, PeerService_ReadState_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerServiceClient) ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadFileResponse)
+	err := c.cc.Invoke(ctx, PeerService_ReadFile_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -212,6 +225,8 @@ type PeerServiceServer interface {
 	// ReadState reads the working state of a subtask whose backend is on its host,
 	// from that host: keys, or a page in their order.
 	ReadState(context.Context, *ReadStateRequest) (*ReadStateResponse, error)
+	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
+	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
 	// CheckDirectory looks on a node whether it sees the mark that another one has left
 	// in a directory for checkpoints.
 	CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error)
@@ -250,6 +265,9 @@ func (UnimplementedPeerServiceServer) ReadIndex(context.Context, *ReadIndexReque
 }
 func (UnimplementedPeerServiceServer) ReadState(context.Context, *ReadStateRequest) (*ReadStateResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadState not implemented")
+}
+func (UnimplementedPeerServiceServer) ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadFile not implemented")
 }
 func (UnimplementedPeerServiceServer) CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckDirectory not implemented")
@@ -365,6 +383,24 @@ func _PeerService_ReadState_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PeerServiceServer).ReadState(ctx, req.(*ReadStateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _PeerService_ReadFile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadFileRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).ReadFile(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_ReadFile_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).ReadFile(ctx, req.(*ReadFileRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -488,6 +524,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadState",
 			Handler:    _PeerService_ReadState_Handler,
+		},
+		{
+			MethodName: "ReadFile",
+			Handler:    _PeerService_ReadFile_Handler,
 		},
 		{
 			MethodName: "CheckDirectory",

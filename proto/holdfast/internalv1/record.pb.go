@@ -429,9 +429,13 @@ type Job struct {
 	// From cluster version 8 on: see JobDescription.
 	Owner string `protobuf:"bytes,120,opt,name=owner,proto3" json:"owner,omitempty"`
 	// From cluster version 8 on: hosts that were lost since the job last made progress.
-	LostHosts     *LostHosts `protobuf:"bytes,121,opt,name=lost_hosts,json=lostHosts,proto3" json:"lost_hosts,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LostHosts *LostHosts `protobuf:"bytes,121,opt,name=lost_hosts,json=lostHosts,proto3" json:"lost_hosts,omitempty"`
+	// Set if the job shares its directory with other jobs: the id of the first of them, which names the directory.
+	SharedDirectoryId string `protobuf:"bytes,130,opt,name=shared_directory_id,json=sharedDirectoryId,proto3" json:"shared_directory_id,omitempty"`
+	// A later job of the shared directory has completed a checkpoint, so this job's checkpoints are no longer retained for the user.
+	CheckpointsSubsumed bool `protobuf:"varint,131,opt,name=checkpoints_subsumed,json=checkpointsSubsumed,proto3" json:"checkpoints_subsumed,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -938,6 +942,20 @@ func (x *Job) GetLostHosts() *LostHosts {
 		return x.LostHosts
 	}
 	return nil
+}
+
+func (x *Job) GetSharedDirectoryId() string {
+	if x != nil {
+		return x.SharedDirectoryId
+	}
+	return ""
+}
+
+func (x *Job) GetCheckpointsSubsumed() bool {
+	if x != nil {
+		return x.CheckpointsSubsumed
+	}
+	return false
 }
 
 // Sink is one subtask of a sink whose output the hosts publish.
@@ -1767,7 +1785,9 @@ type Subtask struct {
 	// From cluster version 8 on: the attempt ended as planned, to move the subtask. The next one is no restart.
 	Moved bool `protobuf:"varint,33,opt,name=moved,proto3" json:"moved,omitempty"`
 	// The totals of its chain in the restore point of the attempt, or at its end once it has finished. From cluster version 8 on.
-	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	Totals []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	// The node that acknowledged its last checkpoint, and so has its files.
+	AckNodeId     string `protobuf:"bytes,80,opt,name=ack_node_id,json=ackNodeId,proto3" json:"ack_node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2038,6 +2058,13 @@ func (x *Subtask) GetTotals() []*v1.OperatorTotals {
 		return x.Totals
 	}
 	return nil
+}
+
+func (x *Subtask) GetAckNodeId() string {
+	if x != nil {
+		return x.AckNodeId
+	}
+	return ""
 }
 
 // SuspectedRecord is a record that was in hand when attempts ended.
@@ -2368,7 +2395,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
 	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12*\n" +
-	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xfc\x15\n" +
+	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xe1\x16\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2456,7 +2483,9 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\x12\x14\n" +
 	"\x05owner\x18x \x01(\tR\x05owner\x12>\n" +
 	"\n" +
-	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\"\xd1\x06\n" +
+	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\x12/\n" +
+	"\x13shared_directory_id\x18\x82\x01 \x01(\tR\x11sharedDirectoryId\x122\n" +
+	"\x14checkpoints_subsumed\x18\x83\x01 \x01(\bR\x13checkpointsSubsumed\"\xd1\x06\n" +
 	"\x04Sink\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12#\n" +
@@ -2533,7 +2562,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\bfrom_uid\x18\x03 \x01(\tR\afromUid\x12!\n" +
 	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05input\x18\x05 \x01(\rR\x05input\x12=\n" +
-	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xad\n" +
+	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xcd\n" +
 	"\n" +
 	"\aSubtask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
@@ -2575,7 +2604,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\tstands_at\x18\x1f \x01(\x04R\bstandsAt\x12\x1b\n" +
 	"\tleaves_at\x18  \x01(\x04R\bleavesAt\x12\x14\n" +
 	"\x05moved\x18! \x01(\bR\x05moved\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"r\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12\x1e\n" +
+	"\vack_node_id\x18P \x01(\tR\tackNodeId\"r\n" +
 	"\x0fSuspectedRecord\x120\n" +
 	"\x06record\x18\x01 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x12\n" +
 	"\x04ends\x18\x02 \x01(\rR\x04ends\x12\x19\n" +

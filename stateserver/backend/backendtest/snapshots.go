@@ -231,8 +231,6 @@ func checkDamage(t T, f backend.Factory) {
 	writer := newNode(t, f)
 	_, handles := chainOf(t, writer, files)
 	writer.close()
-	n := newNode(t, f) // the writer may use what it has on its own disk instead
-	defer n.close()
 	for i, h := range handles {
 		whole := files.read(h.File)
 		flip := func(at int) []byte {
@@ -246,18 +244,20 @@ func checkDamage(t T, f backend.Factory) {
 			"longer": append(slices.Clone(whole), 0),
 		} {
 			files.change(h.File, content)
-			expectDamage(t, n, files, handles, h.File, fmt.Sprintf("part %d of %d is %s", i+1, len(handles), what))
+			expectDamage(t, f, files, handles, h.File, fmt.Sprintf("part %d of %d is %s", i+1, len(handles), what))
 		}
 		files.change(h.File, whole)
 	}
 	foreign := slices.Clone(handles)
 	foreign[0] = &holdfastv1.StateHandle{File: "foreign", Name: "foreign", Format: "of another backend", Size: 1}
 	files.change("foreign", []byte("x"))
-	expectDamage(t, n, files, foreign, "foreign", "a part has another format")
+	expectDamage(t, f, files, foreign, "foreign", "a part has another format")
 }
 
-func expectDamage(t T, n *node, files *Files, handles []*holdfastv1.StateHandle, name, what string) {
+func expectDamage(t T, f backend.Factory, files *Files, handles []*holdfastv1.StateHandle, name, what string) {
 	t.Helper()
+	n := newNode(t, f) // a node that has seen the intact file may use its copy
+	defer n.close()
 	st := open(t, n, space())
 	if err := st.Restore(t.Context(), files, handles); err == nil || !contains(err, name) {
 		t.Errorf("%s: Restore says %v, want an error with the name %s", what, err, name)

@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply implements backend.State. Sections are validated as in package keyed, and then written as one batch, which Pebble applies atomically.
+// Apply implements backend.State. Sections are validated as in package keyed, and then written as one batch for each tree. Nothing
+// refuses a batch at that point, so the change is atomic unless the state is lost.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if err := s.alive(); err != nil {
 		return err
@@ -26,7 +27,7 @@ func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if err := s.commit(); err != nil {
 		return err
 	}
-	return s.sweep(len(s.check.Hashes()), nowMs)
+	return s.sweepAfter(len(s.check.Hashes()), nowMs)
 }
 
 // pending is one operation of a batch that was checked.
@@ -35,6 +36,7 @@ type pending struct {
 	st           *keyedstate.StateConfig
 	state        int    // index in cfg.States
 	group        uint32 // key group
+	tree         *tree  // the owner of the key
 	hash         uint64
 	op           keyedstate.Op
 	key, operand []byte
@@ -59,6 +61,7 @@ func (s *State) eachOp(sections []keyedstate.Section, f func(*pending) error) er
 				group = s.cfg.GroupOf(p.hash)
 			}
 			p.group = s.cfg.Start + uint32(group)
+			p.tree = s.layout.treeOf(p.state, p.group, p.key)
 			if err := f(&p); err != nil {
 				return err
 			}
@@ -71,12 +74,15 @@ func (s *State) eachOp(sections []keyedstate.Section, f func(*pending) error) er
 // build makes the batch of sections. Most operations are written unseen; the keys
 // of those that cannot be are read first, and have their value written.
 func (s *State) build(sections []keyedstate.Section, nowMs int64) error {
-	s.batch.Reset()
+	s.resetBatches()
 	o := overlay{s: s, nowMs: nowMs}
 	if err := s.findReads(&o, sections); err != nil {
 		return err
 	}
 	err := s.inOrder(sections, func(p *pending) error {
+		if keyedstate.IsRow(p.key) {
+			s.mayHaveRows[p.state] = true
+		}
 		if len(o.keys) > 0 {
 			if h := o.find(p); h != nil {
 				_, err := o.apply(p, h)
@@ -88,7 +94,7 @@ func (s *State) build(sections []keyedstate.Section, nowMs int64) error {
 	if err != nil {
 		return err
 	}
-	return o.write(s.batch)
+	return o.write()
 }
 
 // inOrder is eachOp, with the operations of each section by key: what counts is the
@@ -138,18 +144,18 @@ func (s *State) addOp(p *pending, nowMs int64) error {
 	var d *pebble.DeferredBatchOp
 	switch {
 	case p.op == keyedstate.OpDelete:
-		d = s.batch.DeleteDeferred(keyHeader + len(p.key))
+		d = p.tree.batch.DeleteDeferred(keyHeader + len(p.key))
 	case p.op == keyedstate.OpPut && plain(p.st):
-		d = s.batch.SetDeferred(keyHeader+len(p.key), 1+len(p.operand))
+		d = p.tree.batch.SetDeferred(keyHeader+len(p.key), 1+len(p.operand))
 		d.Value[0] = tagValue
 		copy(d.Value[1:], p.operand)
 	case p.op == keyedstate.OpPut:
 		return s.addPut(p, nowMs)
 	default:
-		d = s.batch.MergeDeferred(keyHeader+len(p.key), operandSize(p.st, p.operand))
+		d = p.tree.batch.MergeDeferred(keyHeader+len(p.key), operandSize(p.st, p.operand))
 		putOperand(d.Value, p.st, p.op, p.operand, nowMs)
 	}
-	putHeader(d.Key, p.st.ID, p.group)
+	putHeader(d.Key, p.tree.numbers[p.state], p.group)
 	copy(d.Key[keyHeader:], p.key)
 	return d.Finish()
 }
@@ -161,42 +167,43 @@ func (s *State) addPut(p *pending, nowMs int64) error {
 		return err
 	}
 	s.value = value
-	s.key = appendKey(s.key[:0], p.st.ID, p.group, p.key)
+	s.key = appendKey(s.key[:0], p.tree.numbers[p.state], p.group, p.key)
 	if !kept {
-		return s.batch.Delete(s.key, nil)
+		return p.tree.batch.Delete(s.key, nil)
 	}
-	return s.batch.Set(s.key, value, nil)
+	return p.tree.batch.Set(s.key, value, nil)
 }
 
-// commit gives the batch to the tree.
+// set adds the stored value of a key, or its deletion, to the batch of a tree.
+func (s *State) set(t *tree, key, value []byte, found bool) error {
+	if !found {
+		return t.batch.Delete(key, nil)
+	}
+	s.value = append(append(s.value[:0], tagValue), value...)
+	return t.batch.Set(key, s.value, nil)
+}
+
+func (s *State) resetBatches() {
+	for _, t := range s.trees {
+		t.batch.Reset()
+	}
+}
+
+// commit gives the batches to their trees. It first waits for an open cut if a batch could reach a table before that cut is captured:
+// because it may fill the memtable, or because a manual compaction may flush it.
 func (s *State) commit() error {
-	bytes, ops := uint64(s.batch.Len()), uint64(s.batch.Count())
-	s.makeRoom(bytes, ops)
-	err := s.do("write", func() error { return s.batch.Commit(pebble.NoSync) })
-	s.room.took(bytes, ops)
-	return err
-}
-
-// makeRoom waits for the newest cut if the memtable could become full before it is
-// taken.
-func (s *State) makeRoom(bytes, ops uint64) {
-	if s.taking == nil {
-		return
-	}
-	select {
-	case <-s.taking.done:
-		s.taking = nil
-	default:
-		if !s.room.fits(bytes, ops) {
+	for _, t := range s.trees {
+		if t.batch.Empty() {
+			continue
+		}
+		bytes, ops := uint64(t.batch.Len()), uint64(t.batch.Count())
+		if s.cutIsOpen() && (!t.room.fits(bytes, ops) || s.sweeper.compacting.Load()) {
 			s.settle()
 		}
+		if err := s.do("write", func() error { return t.batch.Commit(pebble.NoSync) }); err != nil {
+			return err
+		}
+		t.room.took(bytes, ops)
 	}
-}
-
-// settle waits for the newest cut.
-func (s *State) settle() {
-	if s.taking != nil {
-		<-s.taking.done
-		s.taking = nil
-	}
+	return nil
 }

@@ -1,21 +1,23 @@
 package rocksdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
 // Name is the value of state.backend that selects this backend.
@@ -42,17 +44,33 @@ func openTables() int {
 	return int(min(max(limit.Cur/2, least), most))
 }
 
+// thresholds are the sizes in ../LARGE-STATE.md, which tests lower.
+type thresholds struct {
+	// eagerBytes are downloaded before a restore returns.
+	eagerBytes int64
+	// earlyBytes is the size from which a table is uploaded early. Pebble makes tables this large only in its lower levels, where they last.
+	earlyBytes int64
+	// smallTreeBytes is the size below which a tree is folded, and sliceBytes how much of it at a time.
+	smallTreeBytes int64
+	sliceBytes     int
+}
+
+var defaultThresholds = thresholds{eagerBytes: 8 << 20, earlyBytes: 6 << 20, smallTreeBytes: 8 << 20, sliceBytes: 512 << 10}
+
 // Backend is the rocksdb backend of one node.
 type Backend struct {
 	dir       string
 	memory    int64
 	transfers int
 	log       *slog.Logger
-	room      func(ctx context.Context, n int) error // Env.Room
+	thresholds
 
 	cache *pebble.Cache
 	files *pebble.FileCache
-	local *localFiles
+	store *filestore.Store
+	// ownsStore is set if the node gave the backend none.
+	ownsStore bool
+	fs        vfs.FS
 
 	mu     sync.Mutex
 	open   map[*State]bool
@@ -62,9 +80,9 @@ type Backend struct {
 
 // New is the factory: it makes the backend of a node.
 func New(env backend.Env) (backend.Backend, error) {
-	b := &Backend{dir: env.Dir, memory: env.CacheBytes, transfers: defaultTransferThreads, log: env.Logger, room: env.Room, open: map[*State]bool{}}
-	if b.room == nil {
-		b.room = func(context.Context, int) error { return nil }
+	b := &Backend{
+		dir: env.Dir, memory: env.CacheBytes, transfers: defaultTransferThreads, log: env.Logger, thresholds: defaultThresholds,
+		store: env.Store, ownsStore: env.Store == nil, fs: vfs.Default, open: map[*State]bool{},
 	}
 	if b.memory <= 0 {
 		b.memory = DefaultCacheBytes
@@ -84,35 +102,50 @@ func New(env backend.Env) (backend.Backend, error) {
 	if err := os.MkdirAll(b.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make the directory of the rocksdb backend: %w", err)
 	}
+	if b.ownsStore {
+		var err error
+		if b.store, err = filestore.Open(filestore.Config{Dir: filepath.Join(b.dir, "copies"), Logger: b.log}); err != nil {
+			return nil, err
+		}
+	}
 	b.cache = pebble.NewCache(b.memory)
 	b.files = pebble.NewFileCache(1, openTables())
-	b.local = newLocalFiles(filepath.Join(b.dir, keptDir), keepFor)
 	return b, nil
 }
 
 // Open implements backend.Backend.
-func (b *Backend) Open(_ context.Context, spec backend.Spec) (backend.State, error) {
+func (b *Backend) Open(ctx context.Context, spec backend.Spec) (backend.State, error) {
 	cfg, err := spec.Space.Normalize()
 	if err != nil {
 		return nil, err
 	}
+	s := b.newState(spec, cfg)
+	b.mu.Lock()
+	b.dirs++
+	b.open[s] = true
+	s.fs, s.dir, s.memTable = b.fs, filepath.Join(b.dir, fmt.Sprintf("%s-%d", spec.Name, b.dirs)), b.memTableSize()
+	b.mu.Unlock()
+	if err := s.start(context.WithoutCancel(ctx), nil, nil, 0); err != nil {
+		return nil, errors.Join(fmt.Errorf("open state %s: %w", spec.Name, err), s.Close())
+	}
+	// Everything is known of an empty state.
+	clear(s.sizes)
+	s.unseen.lengths = lengths{readsLeft: leastReads}
+	return s, nil
+}
+
+// newState returns a state that has no directory and no trees yet.
+func (b *Backend) newState(spec backend.Spec, cfg keyedstate.SpaceConfig) *State {
+	s := &State{b: b, name: spec.Name, takeDisk: spec.Room}
+	s.ctx, s.stop = context.WithCancel(cmp.Or(spec.Lifetime, context.Background()))
+	s.log = b.log.With("state", spec.Name)
+	s.configure(cfg)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
-		return nil, fmt.Errorf("open state %s: the backend is closed", spec.Name)
+		s.fail(errors.New("the backend is closed"))
 	}
-	s := &State{b: b, cfg: cfg, name: spec.Name, dir: b.newDir(spec.Name), takeDisk: spec.Room}
-	if s.takeDisk == nil {
-		s.takeDisk = func(int) error { return nil }
-	}
-	s.log = b.log.With("state", spec.Name)
-	b.open[s] = true
-	s.memTable = b.memTableSize()
-	if err := s.create(); err != nil {
-		delete(b.open, s)
-		return nil, err
-	}
-	return s, nil
+	return s
 }
 
 // Smallest and largest memtable of a state.
@@ -138,28 +171,11 @@ func (b *Backend) memTableSize() uint64 {
 // of it: were it much larger than they are, most of what is written would be old.
 func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, maxMemTable)) }
 
-// newDir returns a directory that nobody has. b.mu is held.
-func (b *Backend) newDir(name string) string {
-	b.dirs++
-	return filepath.Join(b.dir, fmt.Sprintf("%s-%d", name, b.dirs))
-}
-
 // closedState is called by a state that is gone.
 func (b *Backend) closedState(s *State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.open, s)
-}
-
-// Evict implements backend.Evicter. It removes the local copies of checkpoints, so the next restore downloads.
-func (b *Backend) Evict() {
-	b.local.evict()
-	b.mu.Lock()
-	open := slices.Collect(maps.Keys(b.open))
-	b.mu.Unlock()
-	for _, s := range open {
-		s.evict()
-	}
 }
 
 // Close implements backend.Backend.
@@ -170,7 +186,9 @@ func (b *Backend) Close() error {
 		return nil
 	}
 	b.closed = true
-	b.local.close()
+	if b.ownsStore {
+		b.store.Close()
+	}
 	b.cache.Unref()
 	b.files.Unref()
 	entries, err := os.ReadDir(b.dir)

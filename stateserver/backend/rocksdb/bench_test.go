@@ -90,10 +90,10 @@ func (c *stateCounter) count(keys []int) {
 	require.NoError(c.b, c.s.Apply([]keyedstate.Section{*sec}, 0))
 }
 
-func (c *stateCounter) flush() { require.NoError(c.b, c.s.db.Flush()) }
+func (c *stateCounter) flush() { require.NoError(c.b, c.s.trees[0].db.Flush()) }
 
 func (c *stateCounter) sum() (sum uint64) {
-	it, err := c.s.db.NewIter(nil)
+	it, err := c.s.trees[0].db.NewIter(nil)
 	require.NoError(c.b, err)
 	for ok := it.First(); ok; ok = it.Next() {
 		sum += binary.LittleEndian.Uint64(it.Value()[1:])

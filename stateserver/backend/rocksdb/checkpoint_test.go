@@ -7,16 +7,13 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -29,7 +26,7 @@ func TestSnapshot_Incremental(t *testing.T) {
 	s := openState(t, b, "a", testSpace())
 	want, r := map[string]string{}, rand.New(rand.NewPCG(1, 2))
 	puts(t, s, want, r, 100_000, 100_000)
-	require.NoError(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, true)) // and no more for a while
+	require.NoError(t, s.trees[0].db.Compact(t.Context(), []byte{0}, []byte{0xff}, true)) // and no more for a while
 	base := files.write(t, s, 1, nil, true)
 	first := files.written
 	puts(t, s, want, r, 100_000, 1_000)
@@ -199,64 +196,18 @@ func (linkless) Link(oldname, newname string) error {
 // TestRestore_WithoutHardLinks: where a state can be cut it can be restored too.
 func TestRestore_WithoutHardLinks(t *testing.T) {
 	b, files := newBackend(t), newStorage()
+	b.fs = linkless{b.fs}
 	s := openState(t, b, "a", testSpace())
-	s.fs.FS = linkless{s.fs.FS} // before anything is written
 	want, r := map[string]string{}, rand.New(rand.NewPCG(1, 2))
 	puts(t, s, want, r, 1000, 1000)
 	base := files.write(t, s, 1, nil, true)
 	again := openState(t, b, "b", testSpace())
-	again.fs.FS = linkless{again.fs.FS}
 	require.NoError(t, again.Restore(t.Context(), files, base.Handles))
 	if got := contents(t, again, stBytes); !maps.Equal(got, want) {
 		t.Error("other contents")
 	}
 	puts(t, again, want, r, 1000, 1000)
 	files.write(t, again, 2, base, true)
-}
-
-// TestClose_LocalCopiesGo: what a closed state leaves goes in its time, though nothing
-// else happens on the node: its job may have been the last.
-func TestClose_LocalCopiesGo(t *testing.T) {
-	b, files := newBackend(t), newStorage()
-	b.local.keepFor = time.Millisecond
-	for i := range 3 {
-		s := openState(t, b, "a", testSpace())
-		apply(t, s, section(stBytes).put("k", fmt.Sprint("v", i)))
-		files.write(t, s, 1, nil, true)
-		require.NoError(t, s.Close())
-		if b.local.moved != i+1 {
-			t.Fatalf("%d local copies were left, want %d", b.local.moved, i+1)
-		}
-		await.Until(t, time.Minute, "the end of local copies", func() bool {
-			left, err := os.ReadDir(b.dir)
-			require.NoError(t, err)
-			kept, err := os.ReadDir(filepath.Join(b.dir, keptDir))
-			return err == nil && len(left) == 1 && len(kept) == 0
-		})
-		b.local.mu.Lock()
-		if n := len(b.local.paths); n != 0 {
-			t.Errorf("%d files are known that are gone", n)
-		}
-		b.local.mu.Unlock()
-	}
-}
-
-// TestSnapshot_LocalCopiesAreFew: local copies do not pile up, whether checkpoints
-// are completed or not.
-func TestSnapshot_LocalCopiesAreFew(t *testing.T) {
-	b, files := newBackend(t), newStorage()
-	s := openState(t, b, "a", testSpace())
-	var base *backend.Base
-	for n := uint64(1); n <= 20; n++ {
-		apply(t, s, section(stBytes).put("k", fmt.Sprint(n)))
-		done := files.write(t, s, n, base, true)
-		if n%5 == 0 {
-			base = done
-		}
-		if len(s.kept) > keepSets {
-			t.Fatalf("%d local copies after checkpoint %d", len(s.kept), n)
-		}
-	}
 }
 
 // TestLoad_Rescale: two states of half the key groups each, filled from one of all.

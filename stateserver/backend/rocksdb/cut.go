@@ -12,69 +12,141 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// capture is a cut on its way to a directory of hard links.
+// capture is a cut whose tables are being collected.
 type capture struct {
 	checkpoint uint64
-	dir        string
-	lastSeq    uint64        // of the last change that belongs to it
-	bytes      int64         // the size of all states at the cut
-	done       chan struct{} // closed when the directory is there, or err is set
-	err        error
+	trees      []treeCut
+	layout     layout
+	meta       meta
+
+	done   chan struct{} // closed when the fields below are set
+	tables []*table      // each with a reference
+	bytes  int64         // the size of all states at the cut
+	err    error
 }
 
-// Cut implements backend.State. It only switches to a new memtable. The old one is flushed and hard-linked in the background. Until that is
-// done the new memtable must not fill up (see makeRoom), so that the tables on disk hold exactly the state at the cut.
+// treeCut is the cut of one tree.
+type treeCut struct {
+	*tree
+	lastSeq uint64 // of the last change that belongs to it
+	flushed <-chan struct{}
+}
+
+// Cut implements backend.State. It only switches to new memtables. The old ones are flushed in the background. Until that is
+// done the new memtables must not fill up (see commit), so that the tables hold exactly the state at the cut.
 func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
-	if err := s.alive(); err != nil {
-		return nil, err
-	}
-	if s.taking != nil {
-		<-s.taking.done
-	}
-	s.cuts++
-	c := &capture{checkpoint: checkpoint, dir: s.cutDir(checkpoint), done: make(chan struct{})}
-	var flushed <-chan struct{}
-	err := s.do("cut", func() (err error) {
-		// A mark is no change: it has the number of the next one.
-		s.batch.Reset()
-		if err := errors.Join(s.batch.LogData([]byte{0}, nil), s.batch.Commit(pebble.NoSync)); err != nil {
-			return err
+	s.settle()
+	c := &capture{checkpoint: checkpoint, layout: s.layout, meta: s.describe(), done: make(chan struct{})}
+	err := s.do("cut", func() error {
+		for _, t := range s.trees {
+			// A mark is no change: it has the number of the next one.
+			t.batch.Reset()
+			if err := errors.Join(t.batch.LogData([]byte{0}, nil), t.batch.Commit(pebble.NoSync)); err != nil {
+				return err
+			}
+			flushed, err := t.db.AsyncFlush()
+			if err != nil {
+				return err
+			}
+			c.trees, t.room.sinceCut = append(c.trees, treeCut{t, uint64(t.batch.SeqNum()) - 1, flushed}), 0
 		}
-		c.lastSeq = uint64(s.batch.SeqNum()) - 1
-		flushed, err = s.db.AsyncFlush()
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.taking, s.room.sinceCut = c, 0
-	s.unreleased.Add(1)
-	go s.capture(c, flushed)
+	s.taking = c
+	go func() {
+		defer close(c.done)
+		if err := guarded(s.fail, func() error { return s.capture(c) }); err != nil {
+			c.err = fmt.Errorf("take checkpoint %d of state %s: %w", c.checkpoint, s.name, err)
+		}
+	}()
 	return &snapshot{s: s, c: c}, nil
+}
+
+// describe returns the part of a snapshot's description that does not depend on its files.
+func (s *State) describe() meta {
+	m := meta{Space: s.cfg, Spans: make([][]spanMeta, len(s.layout)), Tallies: map[string]tallies{}}
+	for state, spans := range s.layout {
+		for _, x := range spans {
+			m.Spans[state] = append(m.Spans[state], spanMeta{x.from, x.to, x.tree.id})
+		}
+		if !s.mayHaveRows[state] {
+			m.WithoutRows = append(m.WithoutRows, s.cfg.States[state].ID)
+		}
+	}
+	return m
+}
+
+// capture waits for the flushes, collects the tables and measures them.
+func (s *State) capture(c *capture) error {
+	for _, t := range c.trees {
+		if err := s.await(t.flushed); err != nil {
+			return err
+		}
+		if err := c.add(t, filepath.Join(s.dir, "cut")); err != nil {
+			return err
+		}
+	}
+	for state := range c.layout {
+		size, err := c.layout.measureTables(state)
+		if err != nil {
+			return err
+		}
+		c.bytes += size.bytes
+	}
+	for _, t := range c.tables {
+		if known := t.tallies.Load(); known != nil {
+			c.meta.Tallies[t.part] = *known
+		}
+	}
+	return s.alive()
+}
+
+// add takes Pebble's checkpoint of a tree, by way of a temporary directory.
+func (c *capture) add(t treeCut, dir string) (err error) {
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	err = t.db.Checkpoint(dir)
+	tables := t.fs.takeLinked()
+	if c.tables = append(c.tables, tables...); err != nil {
+		return err
+	}
+	inCut := make(map[string]bool, len(tables))
+	for _, x := range tables {
+		inCut[x.part] = true
+	}
+	for _, x := range t.inLastCut {
+		x.obsolete.Store(!inCut[x.part])
+	}
+	t.inLastCut = tables
+	files, err := readSmallFiles(dir)
+	c.meta.Trees = append(c.meta.Trees, treeMeta{t.id, t.numbers, files})
+	return errors.Join(err, t.nothingLater(inCut))
+}
+
+// readSmallFiles reads the files of a Pebble checkpoint. Logs are left out: Pebble makes one even where it writes none.
+func readSmallFiles(dir string) (map[string][]byte, error) {
+	found, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string][]byte{}
+	for _, f := range found {
+		switch name := f.Name(); {
+		case smallRE.MatchString(name):
+			if files[name], err = os.ReadFile(filepath.Join(dir, name)); err != nil {
+				return nil, err
+			}
+		case filepath.Ext(name) != ".log":
+			return nil, fmt.Errorf("unknown file %s in a Pebble checkpoint", name)
+		}
+	}
+	return files, nil
 }
 
 // flushPoll is how often a cut that waits looks whether the state was lost.
 const flushPoll = 50 * time.Millisecond
-
-// capture waits for the flush and links the tables.
-func (s *State) capture(c *capture, flushed <-chan struct{}) {
-	defer close(c.done)
-	if c.err = s.await(flushed); c.err != nil {
-		return
-	}
-	c.err = guarded(s.fs.fail, func() (err error) {
-		if err := s.db.Checkpoint(c.dir); err != nil {
-			return err
-		}
-		if c.bytes, err = s.measureCut(); err != nil {
-			return err
-		}
-		return errors.Join(s.nothingLater(c), packMeta(c.dir, &s.cfg))
-	})
-	if c.err != nil {
-		c.err = errors.Join(fmt.Errorf("take checkpoint %d of state %s: %w", c.checkpoint, s.name, c.err), os.RemoveAll(c.dir))
-	}
-}
 
 // await waits for a flush, which a lost state may never finish.
 func (s *State) await(flushed <-chan struct{}) error {
@@ -93,31 +165,40 @@ func (s *State) await(flushed <-chan struct{}) error {
 }
 
 // nothingLater checks that no table of a cut has a change from after it.
-func (s *State) nothingLater(c *capture) error {
-	levels, err := s.db.SSTables()
-	if err != nil {
-		return err
-	}
+func (t treeCut) nothingLater(inCut map[string]bool) error {
+	levels, err := t.db.SSTables()
 	for _, level := range levels {
 		for i := range level {
-			t := &level[i]
-			if uint64(t.LargestSeqNum) <= c.lastSeq {
+			x := &level[i]
+			if uint64(x.LargestSeqNum) <= t.lastSeq {
 				continue
 			}
-			name := tableName(uint64(t.BackingSSTNum))
-			if _, err := os.Stat(filepath.Join(c.dir, name)); err == nil {
-				return fmt.Errorf("%s has change %d, but the cut ends with %d", name, t.LargestSeqNum, c.lastSeq)
+			if part := t.fs.prefix + tableName(uint64(x.BackingSSTNum)); inCut[part] {
+				return fmt.Errorf("%s has change %d, but the cut ends with %d", part, x.LargestSeqNum, t.lastSeq)
 			}
 		}
 	}
-	return nil
+	return err
 }
 
-// cutDir returns where the newest cut is linked. Its number is in the name because a state
-// may be cut for one checkpoint again, while a local copy of the cut before is there,
-// or is being removed.
-func (s *State) cutDir(checkpoint uint64) string {
-	return filepath.Join(s.dir, fmt.Sprintf("chk-%d-%d", checkpoint, s.cuts))
+// cutIsOpen reports whether the newest cut is still being captured.
+func (s *State) cutIsOpen() bool {
+	if s.taking != nil {
+		select {
+		case <-s.taking.done:
+			s.taking = nil
+		default:
+		}
+	}
+	return s.taking != nil
+}
+
+// settle waits until the newest cut is captured.
+func (s *State) settle() {
+	if s.taking != nil {
+		<-s.taking.done
+		s.taking = nil
+	}
 }
 
 // tableName returns the file of a table.

@@ -104,13 +104,13 @@ func TestBytes_Estimate(t *testing.T) {
 		sec.op(keyedstate.OpAdd, fmt.Sprintf("key-%06d", i), i64(1))
 	}
 	apply(t, s, sec)
-	require.NoError(t, s.db.Flush())
+	require.NoError(t, s.trees[0].db.Flush())
 	sec = section(stInt)
 	for i := range 20_000 {
 		sec.op(keyedstate.OpDelete, fmt.Sprintf("key-%06d", i), "")
 	}
 	apply(t, s, sec)
-	require.NoError(t, s.db.Flush())
+	require.NoError(t, s.trees[0].db.Flush())
 	bytes, entries, err := s.Bytes(stInt)
 	require.NoError(t, err)
 	if entries < 28_500 || entries > 31_500 || bytes < 17*entries || bytes > 20*entries {

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -19,32 +17,10 @@ import (
 // as Pebble sees, which would otherwise try a flush for ever or end the process.
 type disk struct {
 	vfs.FS
-	root string
-	// take waits until the node has room for n bytes of a table; nil: the tree is only read.
+	*life
+	root string // ends with a separator
+	// take waits until the node has room for n bytes of a table; it may be nil.
 	take func(n int) error
-
-	mu   sync.Mutex
-	lost error
-}
-
-func newDisk(root string) *disk {
-	return &disk{FS: vfs.Default, root: root + string(filepath.Separator)}
-}
-
-// fail loses the state, for the first reason.
-func (d *disk) fail(err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.lost == nil {
-		d.lost = err
-	}
-}
-
-// err returns why the state is lost, nil while it is not.
-func (d *disk) err() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.lost
 }
 
 // swallow returns what becomes of the error of a write to name.

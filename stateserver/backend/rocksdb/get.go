@@ -2,8 +2,10 @@ package rocksdb
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
@@ -23,11 +25,11 @@ func (s *State) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []
 	}
 	before := *dst
 	l := &s.lookup
-	l.st, l.nowMs = &s.cfg.States[si], nowMs
+	l.state, l.st, l.nowMs = si, &s.cfg.States[si], nowMs
 	for more := true; more && len(keyLengths) > 0; {
 		n := min(len(keyLengths), lookupKeys)
 		if keys, err = l.begin(&s.cfg, group, keyLengths[:n], keys); err == nil {
-			err = s.do("read", func() error { return l.read(s.db, s.memTable) })
+			err = s.do("read", func() error { return l.read(s) })
 		}
 		if err != nil {
 			*dst = before
@@ -43,24 +45,26 @@ const lookupKeys = 1 << 10
 
 // lookup is the scratch memory of Get.
 type lookup struct {
+	state int // index in cfg.States
 	st    *keyedstate.StateConfig
 	nowMs int64
 
-	keys   [][]byte // in the caller's memory
-	groups []uint32
-	order  order
-	key    []byte // of the tree
-	rows   []row
-	values []byte
+	keys    [][]byte // in the caller's memory
+	groups  []uint32
+	order   order
+	rows    []row
+	workers []worker
 
 	// For the choice among ways to look a batch up.
-	large  bool // tables hold more than memtables can
-	known  int  // keys until large is looked at again
-	absent bool // most keys of the newest batch were not there
+	large    bool // tables hold more than memtables can
+	known    int  // keys until large is looked at again
+	absent   bool // most keys of the newest batch were not there
+	parallel bool // many reads of the newest batch had to wait
 }
 
-// row is what was found for a key: a part of values.
+// row is what was found for a key: a part of the values of a worker.
 type row struct {
+	worker   *worker
 	from, to int
 	found    bool
 }
@@ -84,95 +88,145 @@ func (l *lookup) begin(cfg *keyedstate.SpaceConfig, named int, lengths []uint32,
 	return keys, nil
 }
 
-// read looks the keys up in the order of the tree.
-//
-// Get asks the newest memtable or table first and stops where it finds the key, which
-// is best while most are in memtables. An iterator asks all levels, but goes on in the
-// tables that it has open, which is best for many keys in many tables.
-func (l *lookup) read(db *pebble.DB, memTable uint64) error {
+// read looks the keys up in the order of the trees. While reads wait for a disk or a network, several workers share the keys.
+func (l *lookup) read(s *State) (err error) {
 	l.order.sort(func(at uint32) []byte { return l.keys[at] })
 	l.rows = append(l.rows[:0], make([]row, len(l.keys))...)
-	l.values = l.values[:0]
-	if len(l.keys) < iterateKeys || !l.isLarge(db, memTable) {
-		return l.each(func(r *row) error { return l.get(db, r) })
+	n, slowBefore, iterate := 1, s.slowReads.Load(), len(l.keys) >= iterateKeys && l.isLarge(s)
+	if l.parallel {
+		n = min(len(l.keys), maxWorkers)
 	}
-	// The lowest level has most keys, and its filters cost more than they save unless
-	// most keys are in none.
-	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: l.absent})
+	if len(l.workers) != n {
+		l.workers = make([]worker, n)
+	}
+	if n == 1 {
+		err = l.workers[0].read(l, s.layout, l.order, iterate)
+	} else {
+		var g errgroup.Group
+		for i := range n {
+			keys := l.order[i*len(l.order)/n : (i+1)*len(l.order)/n]
+			g.Go(func() error {
+				return guarded(s.fail, func() error { return l.workers[i].read(l, s.layout, keys, iterate) })
+			})
+		}
+		err = g.Wait()
+	}
+	found := 0
+	for _, r := range l.rows {
+		if r.worker != nil {
+			found++
+		}
+	}
+	l.absent, l.parallel = found < len(l.keys)/2, s.slowReads.Load()-slowBefore > int64(len(l.keys)/16)
+	return err
+}
+
+// worker looks some keys of a batch up.
+type worker struct {
+	key    []byte // of the tree
+	values []byte
+	// it is open on tree, or nil.
+	tree *tree
+	it   *pebble.Iterator
+}
+
+// read fills the rows of sorted keys.
+//
+// Get asks the newest memtable or table first and stops where it finds the key, which
+// is best while most are in memtables. An iterator asks all levels, but continues in the
+// tables that it has open, which is best for many keys in many tables.
+func (w *worker) read(l *lookup, spans layout, keys order, iterate bool) (err error) {
+	w.values = w.values[:0]
+	for i := 0; i < len(keys) && err == nil; i++ {
+		at := keys[i].at
+		t := spans.treeOf(l.state, l.groups[at], l.keys[at])
+		w.key = appendKey(w.key[:0], t.numbers[l.state], l.groups[at], l.keys[at])
+		if iterate {
+			err = w.seek(l, t, &l.rows[at])
+		} else {
+			err = w.get(l, t, &l.rows[at])
+		}
+	}
+	return errors.Join(err, w.closeIterator())
+}
+
+func (w *worker) closeIterator() (err error) {
+	if w.it != nil {
+		err = w.it.Close()
+	}
+	w.tree, w.it = nil, nil
+	return err
+}
+
+func (w *worker) seek(l *lookup, t *tree, r *row) (err error) {
+	if t != w.tree {
+		if err := w.closeIterator(); err != nil {
+			return err
+		}
+		// The lowest level has most keys, and its filters cost more than they save unless most keys are in none.
+		if w.it, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: l.absent}); err != nil {
+			return err
+		}
+		w.tree = t
+	}
+	if !w.it.SeekPrefixGE(w.key) {
+		return w.it.Error()
+	}
+	v, err := w.it.ValueAndErr()
 	if err != nil {
 		return err
 	}
-	found := 0
-	err = l.each(func(r *row) error {
-		if !it.SeekPrefixGE(l.key) {
-			return it.Error()
-		}
-		found++
-		v, err := it.ValueAndErr()
-		if err != nil {
-			return err
-		}
-		return l.take(r, v)
-	})
-	l.absent = found < len(l.keys)/2
-	return errors.Join(err, it.Close())
+	return w.take(l, r, v)
 }
 
-const (
-	// iterateKeys is the smallest batch for which an iterator pays.
-	iterateKeys = 32
-	// largeAgain is how many keys are looked up before the tables are measured again.
-	largeAgain = 1 << 16
-)
-
-// isLarge reports whether most of the tree is in tables.
-func (l *lookup) isLarge(db *pebble.DB, memTable uint64) bool {
-	if l.known -= len(l.keys); l.known < 0 {
-		l.known = largeAgain
-		m := db.Metrics()
-		l.large = m.Total().TablesSize > int64(memTable)
-	}
-	return l.large
-}
-
-// each calls f for each key, in the order of the tree, with the key in l.key.
-func (l *lookup) each(f func(r *row) error) error {
-	for _, p := range l.order {
-		l.key = appendKey(l.key[:0], l.st.ID, l.groups[p.at], l.keys[p.at])
-		if err := f(&l.rows[p.at]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (l *lookup) get(db *pebble.DB, r *row) error {
-	v, closer, err := db.Get(l.key)
+func (w *worker) get(l *lookup, t *tree, r *row) error {
+	v, closer, err := t.db.Get(w.key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(l.take(r, v), closer.Close())
+	return errors.Join(w.take(l, r, v), closer.Close())
 }
 
-// take copies what is stored for a key into its row, unless its time is over.
-func (l *lookup) take(r *row, v []byte) error {
+// take copies what is stored for a key into its row, unless it has expired.
+func (w *worker) take(l *lookup, r *row, v []byte) error {
 	value, ok, err := stored(v)
 	if ok && l.st.TTLMs > 0 && l.nowMs != 0 {
 		value, ok = l.st.Visible(nil, value, l.nowMs)
 	}
-	r.from, r.found = len(l.values), ok
-	l.values = append(l.values, value...)
-	r.to = len(l.values)
+	*r = row{w, len(w.values), len(w.values) + len(value), ok}
+	w.values = append(w.values, value...)
 	return err
+}
+
+const (
+	// iterateKeys is the smallest batch for which an iterator pays.
+	iterateKeys = 32
+	// maxWorkers is how many keys are looked up at a time while reads wait.
+	maxWorkers = 64
+	// largeAgain is how many keys are looked up before the tables are measured again.
+	largeAgain = 1 << 16
+)
+
+// isLarge reports whether most of the tree is in tables.
+func (l *lookup) isLarge(s *State) bool {
+	if l.known -= len(l.keys); l.known < 0 {
+		l.known = largeAgain
+		l.large = slices.ContainsFunc(s.trees, func(t *tree) bool { return t.tableBytes() > int64(s.memTable) })
+	}
+	return l.large
 }
 
 // emit appends the rows in the caller's order; more is false once there was no room.
 func (l *lookup) emit(dst *keyedstate.Values, from int) (more bool) {
 	for _, r := range l.rows {
-		if !dst.Add(l.values[r.from:r.to], r.found, from) {
+		var value []byte
+		if r.worker != nil {
+			value = r.worker.values[r.from:r.to]
+		}
+		if !dst.Add(value, r.found, from) {
 			return false
 		}
 	}

@@ -8,15 +8,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"path"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // States of the test spaces.
@@ -114,8 +118,8 @@ func f64(v float64) string {
 	return string(binary.LittleEndian.AppendUint64(nil, math.Float64bits(v)))
 }
 
-// storage is checkpoint storage in memory.
-type storage struct {
+// memoryFiles is checkpoint storage in memory.
+type memoryFiles struct {
 	mu      sync.Mutex
 	files   map[string][]byte
 	prefix  string // of the checkpoint
@@ -125,11 +129,17 @@ type storage struct {
 	inline  int    // up to this size, bytes are inline
 
 	snapshots int // so far
+
+	peers []filestore.Peer
+	read  atomic.Int64 // bytes
+	// While away is set, reads fail and count in refused.
+	away    atomic.Bool
+	refused atomic.Int64
 }
 
-func newStorage() *storage { return &storage{files: map[string][]byte{}} }
+func newStorage() *memoryFiles { return &memoryFiles{files: map[string][]byte{}} }
 
-func (s *storage) Create(_ context.Context, name, format string, shared bool) (backend.Writer, error) {
+func (s *memoryFiles) Create(_ context.Context, name, format string, shared bool) (backend.Writer, error) {
 	dir := s.prefix
 	if shared {
 		dir = "shared/" + s.prefix
@@ -138,7 +148,7 @@ func (s *storage) Create(_ context.Context, name, format string, shared bool) (b
 }
 
 type writer struct {
-	s *storage
+	s *memoryFiles
 	h *holdfastv1.StateHandle
 	b bytes.Buffer
 }
@@ -170,21 +180,62 @@ func (w *writer) Commit() (*holdfastv1.StateHandle, error) {
 
 func (w *writer) Abort() {}
 
-func (s *storage) Open(_ context.Context, h *holdfastv1.StateHandle) (io.ReadCloser, error) {
+func (s *memoryFiles) content(h *holdfastv1.StateHandle) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	b, ok := s.files[h.File]
+	switch {
+	case s.away.Load():
+		s.refused.Add(1)
+		return nil, &storage.Error{Op: "read", URL: h.File, Kind: storage.ErrUnavailable}
+	case !ok:
+		return nil, &storage.Error{Op: "read", URL: h.File, Kind: storage.ErrNotFound}
+	}
 	s.opened++
+	return b, nil
+}
+
+func (s *memoryFiles) Open(_ context.Context, h *holdfastv1.StateHandle) (io.ReadCloser, error) {
 	if h.File == "" {
 		return io.NopCloser(bytes.NewReader(h.Inline)), nil
 	}
-	b, ok := s.files[h.File]
-	if !ok {
-		return nil, fmt.Errorf("%s is not there", h.File)
+	b, err := s.content(h)
+	if err != nil {
+		return nil, err
 	}
+	s.read.Add(int64(len(b)))
 	if sum := sha256.Sum256(b); uint64(len(b)) != h.Size || !bytes.Equal(sum[:], h.Sha256) {
-		return io.NopCloser(io.MultiReader(bytes.NewReader(b[:len(b)/2]), failing{fmt.Errorf("%s: other content", h.File)})), nil
+		return io.NopCloser(io.MultiReader(bytes.NewReader(b[:len(b)/2]), failing{&storage.Error{Op: "read", URL: h.File, Kind: storage.ErrCorrupt}})), nil
 	}
 	return io.NopCloser(bytes.NewReader(b)), nil
+}
+
+func (s *memoryFiles) ReadAt(_ context.Context, h *holdfastv1.StateHandle, p []byte, offset int64) error {
+	b, err := s.content(h)
+	if err == nil {
+		_, err = storage.CheckRange(h.File, int64(len(b)), offset, int64(len(p)))
+	}
+	if err == nil {
+		s.read.Add(int64(copy(p, b[offset:])))
+	}
+	return err
+}
+
+func (s *memoryFiles) Sources() filestore.Sources {
+	return filestore.Sources{Storage: s, Peers: s.peers}
+}
+
+// keepOnly deletes the files that none of the snapshots names, as the leader does.
+func (s *memoryFiles) keepOnly(snapshots ...*backend.Base) {
+	named := map[string]bool{}
+	for _, x := range snapshots {
+		for _, h := range x.Handles {
+			named[h.File] = true
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.files, func(name string, _ []byte) bool { return !named[name] })
 }
 
 type failing struct{ err error }
@@ -192,14 +243,14 @@ type failing struct{ err error }
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
 // write cuts and writes a checkpoint.
-func (s *storage) write(t testing.TB, st backend.State, n uint64, base *backend.Base, incremental bool) *backend.Base {
+func (s *memoryFiles) write(t testing.TB, st backend.State, n uint64, base *backend.Base, incremental bool) *backend.Base {
 	t.Helper()
 	snap, err := st.Cut(n)
 	require.NoError(t, err)
 	return s.finish(t, snap, n, base, incremental)
 }
 
-func (s *storage) finish(t testing.TB, snap backend.Snapshot, n uint64, base *backend.Base, incremental bool) *backend.Base {
+func (s *memoryFiles) finish(t testing.TB, snap backend.Snapshot, n uint64, base *backend.Base, incremental bool) *backend.Base {
 	t.Helper()
 	s.snapshots++
 	s.prefix = fmt.Sprintf("chk-%d-%d", n, s.snapshots)
@@ -210,7 +261,7 @@ func (s *storage) finish(t testing.TB, snap backend.Snapshot, n uint64, base *ba
 }
 
 // entriesOf yields what a snapshot has.
-func readAll(t testing.TB, b backend.Backend, s *storage, handles []*holdfastv1.StateHandle) map[uint32]map[string]string {
+func readAll(t testing.TB, b backend.Backend, s *memoryFiles, handles []*holdfastv1.StateHandle) map[uint32]map[string]string {
 	t.Helper()
 	it, err := b.ReadSnapshot(context.Background(), backend.Spec{Name: "read", Space: testSpace()}, s, handles)
 	require.NoError(t, err)

@@ -33,13 +33,3 @@ func splitKey(k []byte) (state, group uint32, key []byte, ok bool) {
 	}
 	return binary.BigEndian.Uint32(k), uint32(binary.BigEndian.Uint16(k[groupAt:])), k[keyHeader:], true
 }
-
-// stateBounds returns the first key of a state and the first after it; the last
-// state number has no upper bound.
-func stateBounds(state uint32) (lower, upper []byte) {
-	lower = binary.BigEndian.AppendUint32(nil, state)
-	if state != 1<<32-1 {
-		upper = binary.BigEndian.AppendUint32(nil, state+1)
-	}
-	return lower, upper
-}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
@@ -82,7 +80,7 @@ func (s *State) tendLengths() error {
 	l := &s.unseen.lengths
 	if l.survey == nil {
 		if l.readsLeft < 0 {
-			return s.beginSurvey()
+			s.beginSurvey()
 		}
 		return nil
 	}
@@ -93,6 +91,9 @@ func (s *State) tendLengths() error {
 	}
 	v := l.survey
 	l.survey = nil
+	if errors.Is(v.err, errObsolete) {
+		return nil // the next batch begins another one
+	}
 	if v.err != nil {
 		return v.err
 	}
@@ -103,46 +104,33 @@ func (s *State) tendLengths() error {
 	return nil
 }
 
-// beginSurvey begins a survey of the tree as it is now.
-func (s *State) beginSurvey() error {
-	it, err := s.db.NewIter(nil)
-	if err != nil {
-		return err
-	}
+// beginSurvey begins a survey of the trees. It may see later changes too, which only makes its bounds higher than they need to be.
+func (s *State) beginSurvey() {
 	ctx, cancel := context.WithCancel(context.Background())
 	v := &survey{grown: make([]uint32, slots), longest: make([]uint32, slots), cancel: cancel, done: make(chan struct{})}
 	s.unseen.lengths.survey = v
-	fail := s.fs.fail
+	spans := s.layout
 	go func() {
 		defer close(v.done)
 		defer cancel()
-		v.err = guarded(fail, func() error { return errors.Join(v.run(ctx, it, s.cfg.States), it.Close()) })
+		v.err = guarded(s.fail, func() error { return v.run(ctx, spans, s.cfg.States) })
 	}()
-	return nil
 }
 
 // run reads all lists and maps.
-func (v *survey) run(ctx context.Context, it *pebble.Iterator, states []keyedstate.StateConfig) error {
+func (v *survey) run(ctx context.Context, spans layout, states []keyedstate.StateConfig) error {
 	for i := range states {
 		if states[i].Kind == keyedstate.KindValue {
 			continue
 		}
-		it.SetBounds(stateBounds(states[i].ID))
-		for ok := it.First(); ok && ctx.Err() == nil; ok = it.Next() {
-			_, _, key, valid := splitKey(it.Key())
-			value, err := it.ValueAndErr()
-			if err != nil {
-				return err
-			}
-			if !valid || len(value) == 0 {
-				return errValue
-			}
-			slot := slotOf(states[i].ID, keyedstate.HashKey(key))
-			v.longest[slot] = max(v.longest[slot], uint32(len(value)-1)) // without the tag
+		c := spans.from(i, nil)
+		for ctx.Err() == nil && c.next() {
+			slot := slotOf(states[i].ID, keyedstate.HashKey(c.userKey()))
+			v.longest[slot] = max(v.longest[slot], uint32(len(c.value)))
 			v.read.entries++
-			v.read.bytes += int64(len(value))
+			v.read.bytes += int64(len(c.value))
 		}
-		if err := errors.Join(it.Error(), ctx.Err()); err != nil {
+		if err := errors.Join(c.close(), ctx.Err()); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
@@ -24,7 +25,7 @@ func (s *State) Load(ctx context.Context, from backend.Entries) error {
 	if err := s.alive(); err != nil {
 		return err
 	}
-	l := loader{s: s, dir: filepath.Join(s.dir, "load")}
+	l := loader{s: s, dir: filepath.Join(s.dir, "load"), paths: map[*tree][]string{}}
 	err := s.do("load", func() error {
 		if err := os.MkdirAll(l.dir, 0o700); err != nil {
 			return err
@@ -43,7 +44,10 @@ type loader struct {
 	dir   string
 	w     *sstable.Writer
 	bytes int
-	paths []string
+	// tree and state are those of the table that w writes.
+	tree  *tree
+	state int
+	paths map[*tree][]string
 	key   []byte
 	last  []byte // key of the entry before
 	value []byte
@@ -64,13 +68,13 @@ func (l *loader) run(ctx context.Context, from backend.Entries) error {
 	if err := l.endTable(); err != nil {
 		return err
 	}
-	if len(l.paths) == 0 {
-		return nil
+	for t, paths := range l.paths {
+		if err := t.db.Ingest(ctx, paths); err != nil {
+			return err
+		}
+		l.s.changed()
+		l.s.planFold()
 	}
-	if err := l.s.db.Ingest(ctx, l.paths); err != nil {
-		return err
-	}
-	l.s.changed()
 	return nil
 }
 
@@ -91,11 +95,13 @@ func (l *loader) add(e backend.Entry) error {
 		return fmt.Errorf("load: state %d, key group %d, key %x is not in order", e.StateID, e.KeyGroup, e.Key)
 	}
 	l.last = append(l.last[:0], l.key...)
-	if l.w == nil {
-		if err := l.beginTable(); err != nil {
+	if t := l.s.layout.treeOf(i, e.KeyGroup, e.Key); l.w == nil || t != l.tree || i != l.state {
+		if err := l.beginTable(t, i); err != nil {
 			return err
 		}
 	}
+	putHeader(l.key, l.tree.numbers[i], e.KeyGroup)
+	l.s.mayHaveRows[i] = l.s.mayHaveRows[i] || keyedstate.IsRow(e.Key)
 	l.value = append(append(l.value[:0], tagValue), e.Value...)
 	if err := l.w.Set(l.key, l.value); err != nil {
 		return err
@@ -106,16 +112,19 @@ func (l *loader) add(e backend.Entry) error {
 	return nil
 }
 
-func (l *loader) beginTable() error {
-	path := filepath.Join(l.dir, fmt.Sprintf("%d.sst", len(l.paths)))
-	f, err := l.s.fs.Create(path, vfs.WriteCategoryUnspecified)
+func (l *loader) beginTable(t *tree, state int) error {
+	if err := l.endTable(); err != nil {
+		return err
+	}
+	path := filepath.Join(l.dir, fmt.Sprintf("%d-%d.sst", t.id, len(l.paths[t])))
+	f, err := t.fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	o := options(&l.s.cfg, l.s.fs, l.s.log)
+	o := t.options()
 	o.EnsureDefaults()
-	l.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), o.MakeWriterOptions(6, l.s.db.TableFormat()))
-	l.paths, l.bytes = append(l.paths, path), 0
+	l.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), o.MakeWriterOptions(6, t.db.TableFormat()))
+	l.paths[t], l.bytes, l.tree, l.state = append(l.paths[t], path), 0, t, state
 	return nil
 }
 

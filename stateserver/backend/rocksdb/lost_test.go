@@ -45,9 +45,9 @@ func (f *fullFile) Write(p []byte) (int, error) {
 // and the process goes on.
 func TestState_DiskFull(t *testing.T) {
 	b := newBackend(t)
+	disk := &fullDisk{FS: b.fs}
+	b.fs = disk
 	s := openState(t, b, "a", testSpace())
-	disk := &fullDisk{FS: s.fs.FS}
-	s.fs.FS = disk // before anything is written
 	want := map[string]string{}
 	r := rand.New(rand.NewPCG(1, 2))
 	puts(t, s, want, r, 10_000, 10_000)
@@ -73,7 +73,7 @@ func TestState_DiskFull(t *testing.T) {
 func TestState_Fatal(t *testing.T) {
 	b := newBackend(t)
 	s := openState(t, b, "a", testSpace())
-	l := &logger{log: s.log, fail: s.fs.fail}
+	l := &logger{log: s.log, fail: s.trees[0].fail}
 	err := s.do("test", func() error {
 		l.Fatalf("no way to go on: %d", 7)
 		t.Error("Fatalf returned")

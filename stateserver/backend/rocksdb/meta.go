@@ -1,12 +1,11 @@
 package rocksdb
 
 import (
+	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -15,112 +14,115 @@ import (
 // Format is the format name in the handles that this backend writes.
 const Format = "rocksdb"
 
-// metaName is the part of a snapshot beside its tables: Pebble's small files, which
-// no two checkpoints share, in one, and whose entries they are.
+// metaName is the part of a snapshot that has everything but its tables.
 const metaName = "META"
 
-// metaVersion is the layout of keys, values and metaName.
-const metaVersion = 1
+// The versions of metaName. A snapshot gets the lowest one that can describe it, so that nodes of an earlier release can read it.
+const (
+	// oneTree has a single tree, which stores the states under their own numbers.
+	oneTree = 1
+	// severalTrees has a layout.
+	severalTrees = 2
+)
 
 // meta is the content of metaName, in JSON.
 type meta struct {
 	Version int                    `json:"version"`
 	Space   keyedstate.SpaceConfig `json:"space"`
-	Files   map[string][]byte      `json:"files"`
+	// Files are those of the only tree in version 1; Trees and Spans replace them in version 2.
+	Files map[string][]byte `json:"files,omitempty"`
+	Trees []treeMeta        `json:"trees,omitempty"`
+	// Spans is the layout, by index in Space.States.
+	Spans [][]spanMeta `json:"spans,omitempty"`
+	// Tallies, by the name of the part, and WithoutRows, by the numbers of the states, save reads after a restore. Both may be incomplete.
+	Tallies     map[string]tallies `json:"tallies,omitempty"`
+	WithoutRows []uint32           `json:"without_rows,omitempty"`
 }
 
-// packMeta replaces the small files of a checkpoint by one. Logs are left out:
-// Pebble makes one even where it writes none.
-func packMeta(dir string, cfg *keyedstate.SpaceConfig) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
+type treeMeta struct {
+	ID      int      `json:"id"`
+	Numbers []uint32 `json:"numbers"`
+	// Files are Pebble's small files, which no two checkpoints share.
+	Files map[string][]byte `json:"files"`
+}
+
+type spanMeta struct {
+	From position `json:"from"`
+	To   position `json:"to"`
+	Tree int      `json:"tree"`
+}
+
+func stateNumbers(cfg *keyedstate.SpaceConfig) (numbers []uint32) {
+	for _, st := range cfg.States {
+		numbers = append(numbers, st.ID)
 	}
-	m := meta{Version: metaVersion, Space: *cfg, Files: map[string][]byte{}}
-	for _, e := range entries {
-		name := e.Name()
-		if tableRE.MatchString(name) {
-			continue
+	return numbers
+}
+
+// marshal returns the stored form of a meta that has Trees and Spans.
+func (m meta) marshal() ([]byte, error) {
+	m.Version = severalTrees
+	if t := m.Trees[0]; len(m.Trees) == 1 && t.ID == 0 && slices.Equal(t.Numbers, stateNumbers(&m.Space)) {
+		m.Version, m.Files, m.Trees, m.Spans = oneTree, t.Files, nil, nil
+	}
+	return json.Marshal(m)
+}
+
+// parseMeta returns a meta that has Trees and Spans, whatever its version.
+func parseMeta(content []byte) (*meta, error) {
+	m := &meta{}
+	err := json.Unmarshal(content, m)
+	if err == nil && m.Version != oneTree && m.Version != severalTrees {
+		err = fmt.Errorf("it has version %d, but this node reads up to %d", m.Version, severalTrees)
+	}
+	if err == nil {
+		m.Space, err = m.Space.Normalize()
+	}
+	if err == nil && m.Version == oneTree {
+		m.Trees = []treeMeta{{Numbers: stateNumbers(&m.Space), Files: m.Files}}
+		m.Spans = slices.Repeat([][]spanMeta{{{From: groupStart(m.Space.Start), To: groupStart(m.Space.End)}}}, len(m.Space.States))
+	}
+	if err == nil {
+		err = m.check()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", backend.ErrDamaged, metaName, err)
+	}
+	return m, nil
+}
+
+func (m *meta) check() error {
+	trees := map[int]bool{}
+	for _, t := range m.Trees {
+		if trees[t.ID] || len(t.Numbers) != len(m.Space.States) || len(t.Files) == 0 {
+			return fmt.Errorf("tree %d is incomplete or appears twice", t.ID)
 		}
-		path := filepath.Join(dir, name)
-		switch {
-		case smallRE.MatchString(name):
-			if m.Files[name], err = os.ReadFile(path); err != nil {
-				return err
+		trees[t.ID] = true
+		for name := range t.Files {
+			if !smallRE.MatchString(name) {
+				return fmt.Errorf("it has a file %q", name)
 			}
-		case filepath.Ext(name) != ".log":
-			return fmt.Errorf("unknown file %s in a Pebble checkpoint", name)
-		}
-		if err := os.Remove(path); err != nil {
-			return err
 		}
 	}
-	b, err := json.Marshal(m)
-	if err != nil {
-		return err
+	if len(m.Spans) != len(m.Space.States) {
+		return fmt.Errorf("it has spans for %d of %d states", len(m.Spans), len(m.Space.States))
 	}
-	return os.WriteFile(filepath.Join(dir, metaName), b, 0o600)
-}
-
-// unpackMeta writes the small files of a snapshot beside its tables and returns its
-// configuration.
-func unpackMeta(dir string) (*keyedstate.SpaceConfig, error) {
-	path := filepath.Join(dir, metaName)
-	b, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%w: it has no part %s", backend.ErrDamaged, metaName)
-	}
-	if err != nil {
-		return nil, err
-	}
-	var m meta
-	if err := json.Unmarshal(b, &m); err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", backend.ErrDamaged, metaName, err)
-	}
-	if m.Version != metaVersion {
-		return nil, fmt.Errorf("%w: %s has version %d, but this node reads %d", backend.ErrDamaged, metaName, m.Version, metaVersion)
-	}
-	cfg, err := m.Space.Normalize()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w", backend.ErrDamaged, metaName, err)
-	}
-	for name, content := range m.Files {
-		if !smallRE.MatchString(name) {
-			return nil, fmt.Errorf("%w: %s has a file %q", backend.ErrDamaged, metaName, name)
+	for i, spans := range m.Spans {
+		at, ok := groupStart(m.Space.Start), true
+		for _, x := range spans {
+			ok = ok && trees[x.Tree] && bytes.Equal(x.From, at) && len(x.To) >= keyHeader-groupAt && bytes.Compare(x.From, x.To) <= 0
+			at = x.To
 		}
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
-			return nil, err
-		}
-	}
-	return &cfg, os.Remove(path)
-}
-
-// sameSpace checks that a snapshot fits the state that is to be restored from it:
-// the same key groups, and for states that both have the same description. States of
-// the snapshot that the job no longer declares are an error of the caller.
-func sameSpace(have, want *keyedstate.SpaceConfig) error {
-	if have.Start != want.Start || have.End != want.End || have.NumGroups != want.NumGroups || have.CoPartitioned != want.CoPartitioned {
-		return fmt.Errorf("the snapshot has key groups [%d, %d) of %d, but the subtask has [%d, %d) of %d",
-			have.Start, have.End, have.NumGroups, want.Start, want.End, want.NumGroups)
-	}
-	for i := range have.States {
-		a := have.States[i]
-		j, err := want.StateIndex(a.ID)
-		if err != nil {
-			return fmt.Errorf("the snapshot has a state that the subtask lacks: %w", err)
-		}
-		b := want.States[j]
-		if a.Kind != b.Kind || a.Type != b.Type || (a.TTLMs > 0) != (b.TTLMs > 0) {
-			return fmt.Errorf("state %d: the snapshot has kind %d, type %d and a TTL of %d ms, but the subtask has %d, %d and %d ms",
-				a.ID, a.Kind, a.Type, a.TTLMs, b.Kind, b.Type, b.TTLMs)
+		if !ok || !bytes.Equal(at, groupStart(m.Space.End)) {
+			return fmt.Errorf("the spans of state %d do not cover its key groups", m.Space.States[i].ID)
 		}
 	}
 	return nil
 }
 
 var (
-	// tableRE are the files of a tree that never change, and that checkpoints share.
-	tableRE = regexp.MustCompile(`^[0-9]{6,20}\.sst$`)
+	// tableRE matches the name of a table in a snapshot: the prefix of its tree, and its file name.
+	tableRE = regexp.MustCompile(`^([0-9]+_)?([0-9]{6,20}\.sst)$`)
 	// smallRE are the other files that a tree needs.
 	smallRE = regexp.MustCompile(`^(MANIFEST-[0-9]+|OPTIONS-[0-9]+|CURRENT|marker\.[a-z-]+\.[0-9]+\.[A-Za-z0-9-]+)$`)
 )

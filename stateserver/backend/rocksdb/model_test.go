@@ -26,7 +26,7 @@ type world struct {
 	now    int64 // ms
 	s      *State
 	oracle *keyed.Store
-	files  *storage
+	files  *memoryFiles
 
 	opened int
 	next   uint64        // checkpoint
@@ -268,12 +268,12 @@ func (w *world) run(rt *rapid.T) {
 		case 1:
 			w.restart(rt)
 		case 2:
-			require.NoError(w.t, w.s.db.Flush())
+			require.NoError(w.t, w.s.trees[0].db.Flush())
 		case 3:
-			require.NoError(w.t, w.s.db.Compact(w.t.Context(), []byte{0}, []byte{0xff}, true))
+			require.NoError(w.t, w.s.trees[0].db.Compact(w.t.Context(), []byte{0}, []byte{0xff}, true))
 		case 4:
 			if w.s.unseen.lengths.bounds != nil {
-				require.NoError(w.t, surveyNow(w.s))
+				surveyNow(w.s)
 			}
 		default:
 			w.flush(rt)

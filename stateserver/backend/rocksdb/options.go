@@ -1,15 +1,12 @@
 package rocksdb
 
 import (
-	"context"
+	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
-
-	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // formatVersion is Pebble's format of what is written, in checkpoints too. A later
@@ -21,11 +18,11 @@ const formatVersion = pebble.FormatColumnarBlocks
 // cut need not wait for an earlier flush.
 const memTables = 4
 
-// options are those of a tree with the given states in it.
-func options(cfg *keyedstate.SpaceConfig, fs *disk, log *slog.Logger) *pebble.Options {
+// options returns the settings of a tree that do not depend on the node's memory.
+func (t *tree) options() *pebble.Options {
 	o := &pebble.Options{
-		FS:                          fs,
-		Merger:                      newMerger(cfg),
+		FS:                          t.fs,
+		Merger:                      newMerger(&t.stored),
 		FormatMajorVersion:          formatVersion,
 		DisableWAL:                  true, // a checkpoint is what survives, not the working state
 		NoSyncOnClose:               true,
@@ -33,8 +30,8 @@ func options(cfg *keyedstate.SpaceConfig, fs *disk, log *slog.Logger) *pebble.Op
 		L0StopWritesThreshold:       64,
 		MaxManifestFileSize:         1 << 20, // it is part of each checkpoint
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
-		Logger:                      &logger{log: log, fail: fs.fail},
-		EventListener:               events(fs.fail, log),
+		Logger:                      &logger{log: t.fs.log, fail: t.fail},
+		EventListener:               t.events(),
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	o.Levels[0].BlockSize = 4 << 10
@@ -49,14 +46,26 @@ func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
 	return o.MakeReaderOptions()
 }
 
+// errWrongBytes means that a copy of a table, or a range of it from elsewhere, was damaged. Another copy may be intact.
+var errWrongBytes = errors.New("wrong bytes were read from a table")
+
 // events turns what Pebble finds in the background into the loss of the state: a
 // flush that fails would be tried for ever, with writers waiting for it.
-func events(fail func(error), log *slog.Logger) *pebble.EventListener {
+func (t *tree) events() *pebble.EventListener {
 	return &pebble.EventListener{
-		BackgroundError: func(err error) { fail(fmt.Errorf("in the background: %w", err)) },
-		DataCorruption:  func(i pebble.DataCorruptionInfo) { fail(fmt.Errorf("%s: %w", i.Path, i.Details)) },
-		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
-			log.Log(context.Background(), slog.LevelDebug, "writes wait", "reason", i.Reason)
+		BackgroundError: func(err error) {
+			if !errors.Is(err, errObsolete) && !errors.Is(err, pebble.ErrCancelledCompaction) {
+				t.fail(fmt.Errorf("in the background: %w", err))
+			}
 		},
+		DataCorruption: func(i pebble.DataCorruptionInfo) {
+			err := fmt.Errorf("%s: %w", i.Path, i.Details)
+			if x := t.fs.known(i.Path); x != nil && x.file != nil && t.fs.err() == nil {
+				x.file.Distrust()
+				err = fmt.Errorf("%w: %w", errWrongBytes, err)
+			}
+			t.fail(err)
+		},
+		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { t.fs.log.Debug("writes wait", "reason", i.Reason) },
 	}
 }

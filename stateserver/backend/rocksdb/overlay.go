@@ -2,6 +2,7 @@ package rocksdb
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -19,9 +20,12 @@ type overlay struct {
 
 // held is what a key holds.
 type held struct {
-	read  bool
-	value []byte
-	found bool
+	// tree stores the key under the given number of its state.
+	tree   *tree
+	number uint32
+	read   bool
+	value  []byte
+	found  bool
 }
 
 // want takes the key of an operation in.
@@ -31,7 +35,7 @@ func (o *overlay) want(p *pending) {
 		if o.keys == nil {
 			o.keys = map[string]*held{}
 		}
-		o.keys[string(o.key)] = &held{}
+		o.keys[string(o.key)] = &held{tree: p.tree, number: p.tree.numbers[p.state]}
 	}
 }
 
@@ -72,7 +76,8 @@ func (h *held) bytes(key int) int64 {
 // read reads the key that find looked up.
 func (o *overlay) read(h *held) error {
 	h.read = true
-	v, closer, err := o.s.db.Get(o.key)
+	binary.BigEndian.PutUint32(o.key, h.number)
+	v, closer, err := h.tree.db.Get(o.key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil
 	}
@@ -84,16 +89,11 @@ func (o *overlay) read(h *held) error {
 	return errors.Join(err, closer.Close())
 }
 
-// write adds what the keys hold now to a batch.
-func (o *overlay) write(b *pebble.Batch) error {
+// write adds what the keys hold now to the batches.
+func (o *overlay) write() error {
 	for key, h := range o.keys {
-		var err error
-		if h.found {
-			err = b.Set([]byte(key), append([]byte{tagValue}, h.value...), nil)
-		} else {
-			err = b.Delete([]byte(key), nil)
-		}
-		if err != nil {
+		o.key = append(binary.BigEndian.AppendUint32(o.key[:0], h.number), key[groupAt:]...)
+		if err := o.s.set(h.tree, o.key, h.value, h.found); err != nil {
 			return err
 		}
 	}

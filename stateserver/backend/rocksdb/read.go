@@ -4,123 +4,96 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// readCacheBytes is the memory for blocks of a snapshot that is only read.
-const readCacheBytes = 8 << 20
-
-// ReadSnapshot implements backend.Backend. It downloads the files into a directory of their own, which Close removes.
-func (b *Backend) ReadSnapshot(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle) (backend.Entries, error) {
-	b.mu.Lock()
-	dir := b.newDir("read")
-	b.mu.Unlock()
-	e := &entries{dir: dir}
-	if err := b.openSnapshot(ctx, e, files, handles); err != nil {
-		return nil, errors.Join(fmt.Errorf("read the snapshot of %s: %w", spec.Name, err), e.Close())
-	}
-	return e, nil
-}
-
-func (b *Backend) openSnapshot(ctx context.Context, e *entries, files backend.Files, handles []*holdfastv1.StateHandle) error {
-	if err := b.fetch(ctx, files, handles, e.dir, func(n int) error { return b.room(ctx, n) }); err != nil {
-		return err
-	}
-	cfg, err := unpackMeta(e.dir)
+// View implements backend.Viewer.
+func (b *Backend) View(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle) (backend.State, error) {
+	s, err := b.view(ctx, spec, files, handles, 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	e.disk = newDisk(e.dir)
-	o := options(cfg, e.disk, b.log)
-	o.ReadOnly = true
-	o.CacheSize, o.MaxOpenFiles = readCacheBytes, 64
-	err = guarded(e.disk.fail, func() (err error) {
-		if e.db, err = pebble.Open(e.dir, o); err != nil {
-			return fmt.Errorf("%w: %w", backend.ErrDamaged, err)
-		}
-		e.it, err = e.db.NewIter(nil)
-		return err
-	})
-	return errors.Join(err, e.disk.err())
+	return s, nil
 }
 
-// entries walks through a tree.
-type entries struct {
-	dir  string
-	disk *disk
-	db   *pebble.DB
-	it   *pebble.Iterator
+// view opens a snapshot with the configuration that it has itself.
+func (b *Backend) view(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle, eager int64) (*State, error) {
+	d, err := readDonor(ctx, files, handles)
+	if err == nil {
+		err = d.giveAll(&d.Space)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the snapshot of %s: %w", spec.Name, err)
+	}
+	s := b.newState(spec, d.Space)
+	s.fs, s.dir, s.readOnly, s.memTable = vfs.NewMem(), "view", true, minMemTable
+	if err := s.start(ctx, files, []*donor{d}, eager); err != nil {
+		s.fail(err)
+		return nil, errors.Join(fmt.Errorf("read the snapshot of %s: %w", spec.Name, s.err()), s.Close())
+	}
+	return s, nil
+}
 
-	begun bool
-	at    backend.Entry
-	err   error
+// ReadSnapshot implements backend.Backend. Large tables are read where they are, so it needs no room on the disk.
+func (b *Backend) ReadSnapshot(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle) (backend.Entries, error) {
+	spec.Lifetime = ctx
+	s, err := b.view(ctx, spec, files, handles, b.eagerBytes)
+	if err != nil {
+		return nil, err
+	}
+	return &entries{s: s, at: &cursor{state: -1}}, nil
+}
+
+// entries walks through a view, state by state.
+type entries struct {
+	s  *State
+	at *cursor
+	// err is the error of Next.
+	err error
 }
 
 // Next implements backend.Entries.
-func (e *entries) Next() bool {
+func (e *entries) Next() (found bool) {
 	if e.err != nil {
 		return false
 	}
-	found := false
-	err := guarded(e.disk.fail, func() (err error) {
-		found, err = e.next()
-		return err
+	err := guarded(e.s.fail, func() error {
+		for !found {
+			if e.at.next() {
+				found = e.at.found
+				continue
+			}
+			if err := e.at.close(); err != nil || e.at.state+1 == len(e.s.layout) {
+				return err
+			}
+			e.at = e.s.layout.from(e.at.state+1, nil)
+		}
+		return nil
 	})
-	if err = errors.Join(err, e.disk.err()); err != nil {
-		e.err = fmt.Errorf("%w: %w", backend.ErrDamaged, err)
-		return false
+	if err != nil {
+		e.s.fail(err)
 	}
-	return found
-}
-
-func (e *entries) next() (bool, error) {
-	for {
-		ok := false
-		if e.begun {
-			ok = e.it.Next()
-		} else {
-			e.begun, ok = true, e.it.First()
-		}
-		if !ok {
-			return false, e.it.Error()
-		}
-		state, group, key, valid := splitKey(e.it.Key())
-		v, err := e.it.ValueAndErr()
-		if err != nil {
-			return false, err
-		}
-		value, there, err := stored(v)
-		if err != nil || !valid {
-			return false, errValue
-		}
-		if there {
-			e.at = backend.Entry{StateID: state, KeyGroup: group, Key: key, Value: value}
-			return true, nil
-		}
+	if e.err = e.s.err(); e.err != nil && !errors.Is(e.err, filestore.ErrUnavailable) && !errors.Is(e.err, errWrongBytes) && e.s.ctx.Err() == nil {
+		e.err = fmt.Errorf("%w: %w", backend.ErrDamaged, e.err)
 	}
+	return found && e.err == nil
 }
 
 // Entry implements backend.Entries.
-func (e *entries) Entry() backend.Entry { return e.at }
+func (e *entries) Entry() backend.Entry {
+	return backend.Entry{StateID: e.s.cfg.States[e.at.state].ID, KeyGroup: e.at.group(), Key: e.at.userKey(), Value: e.at.value}
+}
 
 // Err implements backend.Entries.
 func (e *entries) Err() error { return e.err }
 
 // Close implements backend.Entries.
 func (e *entries) Close() error {
-	var errs []error
-	if e.it != nil {
-		_ = e.it.Close() // its error was Err's
-		e.it = nil
-	}
-	if e.db != nil && !errors.Is(e.disk.err(), errFatal) {
-		errs = append(errs, guarded(e.disk.fail, e.db.Close))
-	}
-	e.db = nil
-	return errors.Join(append(errs, os.RemoveAll(e.dir))...)
+	_ = e.at.close() // its error was Err's
+	return e.s.Close()
 }

@@ -1,138 +1,272 @@
 package rocksdb
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
+	"math"
+	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// Restore implements backend.State. Tables that are on this disk are linked, all
-// other files are downloaded.
+// Restore implements backend.State. It follows rule F2, so files stays in use.
 func (s *State) Restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
-	if err := s.alive(); err != nil {
-		return err
+	d, err := readDonor(ctx, files, handles)
+	if err == nil {
+		err = d.giveAll(&s.cfg)
 	}
-	s.closing.Lock() // Bytes waits
-	defer s.closing.Unlock()
-	if err := s.restore(ctx, files, handles); err != nil {
-		s.fs.fail(err) // nothing can be done with what is there now
-		return fmt.Errorf("restore state %s: %w", s.name, err)
+	if err == nil {
+		err = s.start(ctx, files, []*donor{d}, s.b.eagerBytes)
 	}
-	return nil
+	return s.restoreError(err)
 }
 
-func (s *State) restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
-	if err := s.stop(); err != nil {
+// Adopt implements backend.Adopter.
+func (s *State) Adopt(ctx context.Context, files backend.Files, from []backend.Donor) error {
+	donors := make([]*donor, len(from))
+	var g errgroup.Group
+	g.SetLimit(s.b.transfers)
+	for i, x := range from {
+		g.Go(func() (err error) {
+			if donors[i], err = readDonor(ctx, files, x.Handles); err != nil {
+				return err
+			}
+			return donors[i].give(&s.cfg, x.States)
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return s.restoreError(err)
+	}
+	return s.restoreError(s.start(ctx, files, donors, s.b.eagerBytes))
+}
+
+// restoreError loses the state if a restore has failed, and returns the first cause.
+func (s *State) restoreError(err error) error {
+	if err == nil {
+		return nil
+	}
+	s.fail(err)
+	return fmt.Errorf("restore state %s: %w", s.name, s.err())
+}
+
+// start replaces the trees of the state by those of the donors, or by one empty tree. It downloads up to eager bytes first.
+func (s *State) start(ctx context.Context, files backend.Files, donors []*donor, eager int64) error {
+	s.shape.Lock()
+	defer s.shape.Unlock()
+	defer context.AfterFunc(ctx, s.stop)()
+	s.waits.Store(false) // the caller decides whether to try again
+	if err := cmp.Or(s.err(), s.removeTrees()); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(s.dbDir()); err != nil {
+	s.layout = make(layout, len(s.cfg.States))
+	foreign := map[*tree][]pebble.KeyRange{}
+	for _, d := range donors {
+		for _, m := range d.Trees {
+			if err := s.takeTree(ctx, files, d, m, foreign); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.completeLayout(); err != nil {
 		return err
 	}
-	if err := s.b.fetch(ctx, files, handles, s.dbDir(), s.takeDisk); err != nil {
+	if _, ranges := files.(backend.SourcedFiles); !ranges {
+		eager = math.MaxInt64
+	}
+	if err := s.fetchFirst(ctx, eager); err != nil {
 		return err
 	}
-	cfg, err := unpackMeta(s.dbDir())
+	var g errgroup.Group
+	g.SetLimit(s.b.transfers)
+	for _, t := range s.trees {
+		g.Go(func() error { return s.startTree(t, foreign[t]) })
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	s.changed()
+	s.planFold()
+	s.waits.Store(!s.readOnly)
+	s.lookup.parallel = len(donors) > 0
+	return cmp.Or(ctx.Err(), s.err())
+}
+
+// takeTree adds a tree of a donor and its spans, if it owns keys of this state. It notes the other keys that the tree may hold in foreign.
+func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m treeMeta, foreign map[*tree][]pebble.KeyRange) error {
+	taken := map[int][]span{}
+	var others []pebble.KeyRange
+	for old, spans := range d.Spans {
+		state, wanted := d.states[old]
+		at := groupStart(d.Space.Start)
+		skipTo := func(to position) {
+			if bytes.Compare(at, to) < 0 {
+				others = append(others, pebble.KeyRange{Start: at.keyIn(m.Numbers[old]), End: to.keyIn(m.Numbers[old])})
+			}
+		}
+		for _, x := range spans {
+			if own, ok := (span{from: x.From, to: x.To}).clip(groupStart(s.cfg.Start), groupStart(s.cfg.End)); ok && wanted && x.Tree == m.ID {
+				skipTo(own.from)
+				taken[state], at = append(taken[state], own), own.to
+				s.mayHaveRows[state] = s.mayHaveRows[state] || !slices.Contains(d.WithoutRows, d.Space.States[old].ID)
+			}
+		}
+		skipTo(groupStart(d.Space.End))
+	}
+	if len(taken) == 0 {
+		return nil
+	}
+	t, err := s.addTree()
 	if err != nil {
 		return err
 	}
-	if err := sameSpace(cfg, &s.cfg); err != nil {
-		return err
+	for state, spans := range taken {
+		for _, x := range spans {
+			s.layout[state] = append(s.layout[state], span{x.from, x.to, t})
+		}
 	}
-	if err := s.keepRestored(handles); err != nil {
-		return err
-	}
-	if err := s.start(); err != nil {
-		return fmt.Errorf("%w: %w", backend.ErrDamaged, err)
-	}
-	s.changed()
-	return nil
+	foreign[t], t.restored = others, true
+	t.number(&s.cfg, d, m)
+	return t.nameFiles(ctx, files, d, m)
 }
 
-// restoredDir has the local copy of what a state was restored from.
-const restoredDir = "restored"
-
-// keepRestored makes a local copy of what was restored, for an attempt that is
-// restored from it again, and remembers its tables for the next checkpoint. Where a file
-// system has no hard links there is no copy, and that attempt downloads.
-func (s *State) keepRestored(handles []*holdfastv1.StateHandle) error {
-	dir := filepath.Join(s.dir, restoredDir)
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	for _, h := range handles {
-		if !tableRE.MatchString(h.GetName()) {
-			continue
+// number gives every state a number in a donor's tree: its old one, or one that the tree has not used. The merge operator also keeps the
+// dropped states, since a compaction may meet them before they are excised.
+func (t *tree) number(cfg *keyedstate.SpaceConfig, d *donor, m treeMeta) {
+	used, kept := map[uint32]keyedstate.StateConfig{}, map[int]uint32{}
+	for old, st := range d.Space.States {
+		used[m.Numbers[old]] = st
+		if state, ok := d.states[old]; ok {
+			kept[state] = m.Numbers[old]
 		}
-		err := s.fs.FS.Link(filepath.Join(s.dbDir(), h.GetName()), filepath.Join(dir, h.GetName()))
-		if err != nil && !noLinks(err) {
+	}
+	for state, st := range cfg.States {
+		n, ok := kept[state]
+		for try := st.ID; !ok; try++ {
+			_, inUse := used[try]
+			n, ok = try, !inUse
+		}
+		used[n], t.numbers = st, append(t.numbers, n)
+	}
+	for n, st := range used {
+		st.ID = n
+		t.stored.States = append(t.stored.States, st)
+	}
+	slices.SortFunc(t.stored.States, func(a, b keyedstate.StateConfig) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// nameFiles writes the small files of a donor's tree, and makes its tables visible without reading them.
+func (t *tree) nameFiles(ctx context.Context, files backend.Files, d *donor, m treeMeta) (err error) {
+	for name, content := range m.Files {
+		f, err := t.fs.FS.Create(t.fs.root+name, vfs.WriteCategoryUnspecified)
+		if err != nil {
+			return err
+		}
+		_, err = f.Write(content)
+		if err = errors.Join(err, f.Close()); err != nil {
 			return err
 		}
 	}
-	s.upload.Lock()
-	defer s.upload.Unlock()
-	s.remember(0, dir, handles)
+	sources := sourcesOf(files)
+	for name, h := range d.tables[partPrefix(m.ID)] {
+		x := newTable(t.fs.prefix+name, int64(h.Size))
+		if h.File == "" {
+			x.inline, err = readPart(ctx, files, h)
+		} else {
+			x.uploaded, x.durable = h, h
+			x.file, err = t.fs.store.Name(h, sources)
+		}
+		if err != nil {
+			return err
+		}
+		if known, ok := d.Tallies[h.Name]; ok {
+			x.tallies.Store(&known)
+		}
+		t.fs.tables[name], t.inLastCut = x, append(t.inLastCut, x)
+	}
 	return nil
 }
 
-// fetch brings the files of a snapshot into a directory that it makes.
-func (b *Backend) fetch(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle, dir string, room func(n int) error) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	names := make(map[string]bool, len(handles))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(b.transfers)
-	for _, h := range handles {
-		name := h.GetName()
-		table := tableRE.MatchString(name)
-		switch {
-		case h.GetFormat() != Format:
-			return errors.Join(fmt.Errorf("part %s has format %s, want %s", name, h.GetFormat(), Format), g.Wait())
-		case names[name] || !table && name != metaName:
-			return errors.Join(fmt.Errorf("%w: part %q does not belong to this backend, or appears twice", backend.ErrDamaged, name), g.Wait())
+// completeLayout sorts the spans, and gives the keys that no donor had to a neighbouring span or to the first tree.
+func (s *State) completeLayout() error {
+	if len(s.trees) == 0 {
+		t, err := s.addTree()
+		if err != nil {
+			return err
 		}
-		names[name] = true
-		path := filepath.Join(dir, name)
-		if table && b.local.link(h, path) {
+		t.numbers, t.stored = stateNumbers(&s.cfg), s.cfg
+	}
+	for state, spans := range s.layout {
+		at := groupStart(s.cfg.Start)
+		if len(spans) == 0 {
+			spans = []span{{from: at, tree: s.trees[0]}}
+		}
+		slices.SortFunc(spans, func(a, b span) int { return bytes.Compare(a.from, b.from) })
+		for i := range spans {
+			if bytes.Compare(spans[i].from, at) < 0 {
+				return fmt.Errorf("%w: two snapshots have the same key groups of state %d", backend.ErrDamaged, s.cfg.States[state].ID)
+			}
+			spans[i].from, at = at, spans[i].to
+		}
+		spans[len(spans)-1].to = groupStart(s.cfg.End)
+		s.layout[state] = spans
+	}
+	return nil
+}
+
+// fetchFirst downloads the smallest tables up to a total size, and the tables that have been read wrong before.
+func (s *State) fetchFirst(ctx context.Context, budget int64) error {
+	var tables []*table
+	for _, t := range s.trees {
+		tables = append(tables, t.inLastCut...)
+	}
+	slices.SortFunc(tables, func(a, b *table) int { return cmp.Compare(a.size, b.size) })
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(s.b.transfers)
+	for _, t := range tables {
+		if budget -= t.size; t.file == nil || budget < 0 && !t.file.Suspect() {
 			continue
 		}
-		g.Go(func() error { return download(ctx, files, h, path, room) })
+		g.Go(func() error {
+			if err := t.file.Fetch(ctx); !errors.Is(err, filestore.ErrNoRoom) {
+				return err
+			}
+			return nil
+		})
 	}
 	return g.Wait()
 }
 
-// download copies one file. Files checks size and hash.
-func download(ctx context.Context, files backend.Files, h *holdfastv1.StateHandle, path string, room func(n int) error) error {
-	r, err := files.Open(ctx, h)
-	if err != nil {
+// startTree opens a tree. For a working state it then excises the foreign keys, and has the remaining tables downloaded.
+func (s *State) startTree(t *tree, foreign []pebble.KeyRange) error {
+	err := s.openTree(t)
+	if err != nil && t.restored {
+		err = fmt.Errorf("%w: %w", backend.ErrDamaged, err)
+	}
+	if err != nil || s.readOnly {
 		return err
 	}
-	defer r.Close()
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	return guarded(s.fail, func() error {
+		for _, keys := range foreign {
+			if err := t.db.Excise(s.ctx, keys); err != nil {
+				return err
+			}
+		}
+		levels, err := t.db.SSTables()
+		for _, info := range slices.Concat(levels...) {
+			if x := t.fs.known(t.fs.root + tableName(uint64(info.BackingSSTNum))); x != nil && x.file != nil {
+				x.file.Want(filestore.Working)
+			}
+		}
 		return err
-	}
-	_, err = io.Copy(askingWriter{f, room}, &reader{ctx, r})
-	return errors.Join(err, f.Close())
-}
-
-// askingWriter asks for room on the disk before each write.
-type askingWriter struct {
-	w    io.Writer
-	room func(n int) error
-}
-
-func (a askingWriter) Write(p []byte) (int, error) {
-	if err := a.room(len(p)); err != nil {
-		return 0, err
-	}
-	return a.w.Write(p)
+	})
 }

@@ -1,10 +1,7 @@
 package rocksdb
 
 import (
-	"errors"
 	"fmt"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -15,7 +12,8 @@ func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 	if err := s.alive(); err != nil {
 		return page, next, false, err
 	}
-	if _, err := s.cfg.StateIndex(stateID); err != nil {
+	state, err := s.cfg.StateIndex(stateID)
+	if err != nil {
 		return page, next, false, err
 	}
 	if limit < 1 || maxBytes < 1 {
@@ -27,7 +25,7 @@ func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 		return page, next, true, nil
 	}
 	err = s.do("scan", func() error {
-		done, err = s.scanPage(&page, stateID, after, limit, maxBytes)
+		done, err = s.scanPage(&page, state, after, limit, maxBytes)
 		return err
 	})
 	if err != nil {
@@ -39,37 +37,17 @@ func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 	return page, next, done, nil
 }
 
-// scanPage fills a page; done tells that nothing comes behind it.
-func (s *State) scanPage(page *keyedstate.Page, stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (done bool, err error) {
-	_, upper := stateBounds(stateID)
-	lower := appendKey(nil, stateID, after.KeyGroup, nil)
+// scanPage fills a page; done reports that nothing follows it.
+func (s *State) scanPage(page *keyedstate.Page, state int, after keyedstate.Cursor, limit, maxBytes int) (done bool, err error) {
+	from := groupStart(after.KeyGroup)
 	if after.AfterKey {
-		lower = append(append(lower, after.Key...), 0) // the next key there can be
+		from = append(append(from, after.Key...), 0) // the next key there can be
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		_, group, key, valid := splitKey(it.Key())
-		if !valid {
-			return false, errValue
-		}
-		v, err := it.ValueAndErr()
-		if err != nil {
-			return false, err
-		}
-		value, there, err := stored(v)
-		if err != nil {
-			return false, err
-		}
-		if !there {
-			continue
-		}
-		if len(page.KeyLengths) == limit || !page.Add(group, key, value, maxBytes) {
-			return false, nil
+	c := s.layout.from(state, from)
+	for c.next() {
+		if c.found && (len(page.KeyLengths) == limit || !page.Add(c.group(), c.userKey(), c.value, maxBytes)) {
+			return false, c.close()
 		}
 	}
-	return it.Error() == nil, it.Error()
+	return true, c.close()
 }

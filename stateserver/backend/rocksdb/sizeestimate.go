@@ -2,7 +2,6 @@ package rocksdb
 
 import (
 	"errors"
-	"fmt"
 	"math"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -10,6 +9,8 @@ import (
 
 // amount is a number of entries and the bytes of their keys and values.
 type amount struct{ entries, bytes int64 }
+
+func (a amount) plus(b amount) amount { return amount{a.entries + b.entries, a.bytes + b.bytes} }
 
 // reaches reports whether either number has reached that of a limit.
 func (a amount) reaches(limit amount) bool {
@@ -27,80 +28,102 @@ var (
 // Bytes implements backend.State. A small state is counted. A large one is estimated from its tables,
 // so what is still in the memtable is missing.
 func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
-	if _, err := s.cfg.StateIndex(stateID); err != nil {
+	state, err := s.cfg.StateIndex(stateID)
+	if err != nil {
 		return 0, 0, err
 	}
-	s.closing.RLock()
-	defer s.closing.RUnlock()
-	if s.closed || s.db == nil {
-		return 0, 0, fmt.Errorf("state %s is closed", s.name)
-	}
+	s.shape.RLock()
+	defer s.shape.RUnlock()
 	var size amount
 	err = s.do("measure", func() error {
-		w, err := walk(s.db, wholeState(stateID, false), sampleLimit)
-		if size = w.live; err != nil || w.ended {
+		live, ended, err := s.layout.count(state, sampleLimit)
+		if size = live; err != nil || ended {
 			return err
 		}
-		size, err = s.measureTables(stateID)
-		size = amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}
+		size, err = s.layout.measureTables(state)
+		size = amount{max(size.entries, live.entries), max(size.bytes, live.bytes)}
 		return err
 	})
 	return size.bytes, size.entries, err
 }
 
-// measureCut returns the size of all states while the tables are exactly a cut.
-func (s *State) measureCut() (bytes int64, err error) {
-	for i := range s.cfg.States {
-		size, err := s.measureTables(s.cfg.States[i].ID)
-		if err != nil {
-			return 0, err
+// count counts a state, including the memtables. ended is false if it has stopped because a span has reached the limit.
+func (l layout) count(state int, limit amount) (live amount, ended bool, err error) {
+	for _, x := range l[state] {
+		w, err := walk(x.tree.db, x.bounds(state), limit)
+		if live = live.plus(w.live); err != nil || !w.ended {
+			return live, false, err
 		}
-		bytes += size.bytes
 	}
-	return bytes, nil
+	return live, true, nil
 }
 
-// measureTables returns the size of what the tables hold of a state.
+// measureTables returns the size of what the tables of all trees hold of a state.
+func (l layout) measureTables(state int) (sum amount, err error) {
+	hulls := map[*tree]span{} // a tree has no keys between its spans
+	for _, x := range l[state] {
+		if first, ok := hulls[x.tree]; ok {
+			x.from = first.from
+		}
+		hulls[x.tree] = x
+	}
+	for _, x := range hulls {
+		size, err := x.measureTables(state)
+		if err != nil {
+			return sum, err
+		}
+		sum = sum.plus(size)
+	}
+	return sum, nil
+}
+
+// walkTables walks a sample of what the tables have in a span.
+func (x span) walkTables(state int) (walked, error) {
+	keys := x.bounds(state)
+	keys.OnlyReadGuaranteedDurable = true
+	return walk(x.tree.db, keys, sampleLimit)
+}
+
+// measureTables returns the size of what the tables of one tree hold of a state.
 //
 // Tables also hold entries that were deleted or written again. The first key groups show which share
 // of the stored bytes is live, and keys are spread over the groups by their hash, so that share is
 // taken for the whole state. If a single key group is too large to be read, each deletion is taken to
 // cancel one value, and an entry that was written again counts twice until a compaction meets both.
-func (s *State) measureTables(state uint32) (amount, error) {
-	w, err := walk(s.db, wholeState(state, true), sampleLimit)
+func (x span) measureTables(state int) (amount, error) {
+	w, err := x.walkTables(state)
 	if err != nil || w.ended {
 		return w.live, err
 	}
-	t, sample, err := s.sampleTables(state, w.group)
+	t, sample, err := x.sampleTables(state, w.group)
 	if err != nil {
 		return amount{}, err
 	}
 	var size amount
 	switch {
 	case sample.stored.reaches(leastSample):
-		scale := float64(t.valueBytes+t.deleteBytes) / float64(sample.stored.bytes)
+		scale := float64(t.ValueBytes+t.DeleteBytes) / float64(sample.stored.bytes)
 		size = amount{int64(scale * float64(sample.live.entries)), int64(scale * float64(sample.live.bytes))}
-	case t.values > t.deletes:
-		each := float64(t.valueBytes)/float64(t.values) - keyHeader - 1 // without the tag
-		size = amount{t.values - t.deletes, int64(each * float64(t.values-t.deletes))}
+	case t.Values > t.Deletes:
+		each := float64(t.ValueBytes)/float64(t.Values) - keyHeader - 1 // without the tag
+		size = amount{t.Values - t.Deletes, int64(each * float64(t.Values-t.Deletes))}
 	}
 	return amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}, nil
 }
 
 // sampleTables returns the totals of a state's tables, and a walk through its key groups below end.
 // A compaction between the two would make the share of live bytes wrong, so both are then taken again.
-func (s *State) sampleTables(state, end uint32) (totals tally, sample walked, err error) {
-	groups := wholeState(state, true)
-	groups.UpperBound = appendKey(nil, state, end, nil)
-	if totals, err = s.inTables(state); err != nil {
+func (x span) sampleTables(state int, end uint32) (totals tally, sample walked, err error) {
+	groups, some := x.clip(x.from, groupStart(end))
+	if totals, err = x.tree.inTables(x.tree.numbers[state]); err != nil || !some {
 		return totals, sample, err
 	}
 	for range listAgain {
 		before := totals
-		if sample, err = walk(s.db, groups, sampleLimit); err != nil {
+		if sample, err = groups.walkTables(state); err != nil {
 			break
 		}
-		if totals, err = s.inTables(state); err != nil || totals == before {
+		if totals, err = x.tree.inTables(x.tree.numbers[state]); err != nil || totals == before {
 			break
 		}
 	}
@@ -115,12 +138,6 @@ type walked struct {
 	// ended is set if the walk has reached the end of its range; else it has stopped in group.
 	ended bool
 	group uint32
-}
-
-// wholeState returns the range of a state, with or without what is in memtables.
-func wholeState(state uint32, tablesOnly bool) *pebble.IterOptions {
-	lower, upper := stateBounds(state)
-	return &pebble.IterOptions{LowerBound: lower, UpperBound: upper, OnlyReadGuaranteedDurable: tablesOnly}
 }
 
 // walk counts a range from its start, until the stored entries that it has passed reach a limit.

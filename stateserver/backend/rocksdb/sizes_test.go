@@ -12,14 +12,11 @@ import (
 )
 
 // surveyNow begins a survey unless one is running, and waits until it has ended. The next batch takes its result.
-func surveyNow(s *State) error {
+func surveyNow(s *State) {
 	if s.unseen.lengths.survey == nil {
-		if err := s.beginSurvey(); err != nil {
-			return err
-		}
+		s.beginSurvey()
 	}
 	<-s.unseen.lengths.survey.done
-	return nil
 }
 
 // A state whose keys are all in one key group has no sample that could stand for the rest.
@@ -36,16 +33,12 @@ func TestBytes_OneKeyGroup(t *testing.T) {
 		}
 		apply(t, s, sec, counts)
 	}
-	require.NoError(t, s.db.Flush())
+	require.NoError(t, s.trees[0].db.Flush())
 	for _, when := range []string{"flushed", "compacted"} {
 		if bytes, entries, err := s.Bytes(stBytes); err != nil || entries != keys || bytes != keys*each {
 			t.Errorf("%s: %d bytes in %d entries, %v; want %d in %d", when, bytes, entries, err, keys*each, keys)
 		}
-		require.NoError(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
-	}
-	reads := s.tables.reads
-	if _, _, err := s.Bytes(stInt); err != nil || s.tables.reads != reads {
-		t.Errorf("%d tables were read again, %v", s.tables.reads-reads, err)
+		require.NoError(t, s.trees[0].db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 	}
 }
 
@@ -60,7 +53,7 @@ func TestSurvey_KeepsWhatGrewMeanwhile(t *testing.T) {
 	}
 	require.NoError(t, errors.Join(add("long", 2000), add("short", 10)))
 	s.changed() // as after a restore
-	require.NoError(t, surveyNow(s))
+	surveyNow(s)
 	// The survey has seen 2,000 bytes, and seems to run for one more batch.
 	v := s.unseen.lengths.survey
 	v.done = make(chan struct{})

@@ -2,16 +2,16 @@ package rocksdb
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/protobuf/proto"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -21,184 +21,175 @@ import (
 type snapshot struct {
 	s       *State
 	c       *capture
-	written bool
 	release sync.Once
 }
 
 // Write implements backend.Snapshot.
 func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backend.Base, incremental bool) ([]*holdfastv1.StateHandle, error) {
+	s, c := sn.s, sn.c
 	select {
-	case <-sn.c.done:
+	case <-c.done:
 	case <-ctx.Done():
+	}
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if sn.c.err != nil {
-		return nil, sn.c.err
+	if c.err != nil {
+		return nil, c.err
 	}
-	s := sn.s
 	s.upload.Lock()
 	defer s.upload.Unlock()
-	s.forget(base)
-	names, err := fileNames(sn.c.dir)
-	if err != nil {
-		return nil, err
-	}
-	handles := make([]*holdfastv1.StateHandle, len(names))
+	s.early.begin(c.checkpoint, base)
+	// In this order old tables stay neighbours, which keeps acks short.
+	slices.SortFunc(c.tables, func(a, b *table) int { return cmp.Compare(a.part, b.part) })
+	handles := make([]*holdfastv1.StateHandle, len(c.tables)+1)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(s.b.transfers)
-	inBase := byName(base)
-	for i, name := range names {
-		if incremental {
-			if h := s.reuse(inBase[name], name); h != nil {
-				handles[i] = h
-				continue
-			}
-		}
+	g.Go(func() (err error) {
+		handles[len(c.tables)], err = writeMeta(ctx, files, c.meta)
+		return err
+	})
+	inBase := byHash(base)
+	for i, t := range c.tables {
 		g.Go(func() (err error) {
-			shared := incremental && tableRE.MatchString(name)
-			handles[i], err = upload(ctx, files, filepath.Join(sn.c.dir, name), shared)
+			handles[i], err = s.writeTable(ctx, files, t, inBase, incremental)
 			return err
 		})
 	}
 	if err := g.Wait(); err != nil {
-		return nil, fmt.Errorf("write checkpoint %d of state %s: %w", sn.c.checkpoint, s.name, err)
+		return nil, fmt.Errorf("write checkpoint %d of state %s: %w", c.checkpoint, s.name, err)
 	}
-	s.remember(sn.c.checkpoint, sn.c.dir, handles)
-	sn.written = true
 	return handles, nil
 }
 
 // Bytes implements backend.MeasuredSnapshot.
 func (sn *snapshot) Bytes() int64 { return sn.c.bytes }
 
-// Release implements backend.Snapshot. What was written stays as the local copy.
+// Release implements backend.Snapshot.
 func (sn *snapshot) Release() {
-	sn.release.Do(func() { sn.s.unreleased.Add(-1) })
-	if sn.written {
-		return
-	}
-	go func() {
+	release := func() {
 		<-sn.c.done
-		_ = os.RemoveAll(sn.c.dir)
-	}()
+		for _, t := range sn.c.tables {
+			t.release()
+		}
+	}
+	select {
+	case <-sn.c.done:
+		sn.release.Do(release)
+	default:
+		go sn.release.Do(release)
+	}
 }
 
-// fileNames lists the files of a checkpoint, sorted.
-func fileNames(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	names := make([]string, 0, len(entries))
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	return names, nil
-}
-
-// upload writes one file to the storage.
-func upload(ctx context.Context, files backend.Files, path string, shared bool) (h *holdfastv1.StateHandle, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	w, err := files.Create(ctx, filepath.Base(path), Format, shared)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := io.Copy(w, &reader{ctx, f}); err != nil {
-		w.Abort()
-		return nil, fmt.Errorf("copy %s: %w", filepath.Base(path), err)
-	}
-	return w.Commit()
-}
-
-// reader stops when its context ends.
-type reader struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (r *reader) Read(p []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return r.r.Read(p)
-}
-
-// byName returns the parts of a base by their names.
-func byName(base *backend.Base) map[string]*holdfastv1.StateHandle {
+// byHash returns the files of a base by their hashes. Names would not do: two attempts that were restored from one checkpoint give the same
+// name to different tables.
+func byHash(base *backend.Base) map[string]*holdfastv1.StateHandle {
 	if base == nil {
 		return nil
 	}
-	parts := make(map[string]*holdfastv1.StateHandle, len(base.Handles))
+	files := make(map[string]*holdfastv1.StateHandle, len(base.Handles))
 	for _, h := range base.Handles {
-		parts[h.GetName()] = h
+		if h.GetFile() != "" {
+			files[string(h.Sha256)] = h
+		}
 	}
-	return parts
+	return files
 }
 
-// reuse returns a handle for a table that the base has as h, or nil. Two attempts that were
-// restored from one checkpoint give the same name to different tables, so the name
-// counts only with the hash that this state saw under it.
-func (s *State) reuse(h *holdfastv1.StateHandle, name string) *holdfastv1.StateHandle {
-	mine := s.shared[name]
-	if mine == nil || h.GetFile() == "" || h.GetSize() != mine.GetSize() || !bytes.Equal(h.GetSha256(), mine.GetSha256()) {
-		return nil
+// writeTable returns the handle of a table in a checkpoint: a file of the base, an early upload, or a file that it writes now.
+func (s *State) writeTable(ctx context.Context, files backend.Files, t *table, inBase map[string]*holdfastv1.StateHandle, incremental bool) (*holdfastv1.StateHandle, error) {
+	select {
+	case t.uploading <- struct{}{}:
+		defer func() { <-t.uploading }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
-	h = proto.CloneOf(h)
-	h.Shared = true
-	return h
+	if t.file != nil && t.file.Lost() != nil {
+		s.fail(t.file.Lost())
+		return nil, t.file.Lost()
+	}
+	if h := inBase[string(t.uploaded.GetSha256())]; h != nil {
+		if t.file != nil && (h.File != t.durable.GetFile() || h.File != t.uploaded.File) {
+			t.file.StoredAs(sourcesOf(files), h)
+		}
+		if t.uploaded, t.durable = h, h; incremental {
+			if t.file != nil {
+				t.file.Disown()
+			}
+			return t.handle(h, true), nil
+		}
+	}
+	if h := s.early.claim(t); h != nil {
+		return t.handle(h, false), nil
+	}
+	return s.uploadTable(ctx, files, t, t.part, incremental)
 }
 
-// remember notes what a checkpoint of this state has. A table that it does not have
-// is in no later one.
-func (s *State) remember(checkpoint uint64, dir string, handles []*holdfastv1.StateHandle) {
-	clear(s.shared)
-	set := keptSet{checkpoint: checkpoint, dir: dir, files: map[string]string{}}
-	for _, h := range handles {
-		if tableRE.MatchString(h.GetName()) {
-			s.shared[h.GetName()] = h
-			if key, ok := fileKey(h); ok {
-				set.files[key] = filepath.Join(dir, h.GetName())
+// handle returns a new handle by which a snapshot names a file of the table.
+func (t *table) handle(file *holdfastv1.StateHandle, shared bool) *holdfastv1.StateHandle {
+	return &holdfastv1.StateHandle{Name: t.part, Format: Format, File: file.File, Size: file.Size, Sha256: file.Sha256, Shared: shared}
+}
+
+// uploadTable writes a table to the storage. The caller holds its lock.
+func (s *State) uploadTable(ctx context.Context, files backend.Files, t *table, name string, shared bool) (*holdfastv1.StateHandle, error) {
+	f := t.open(&s.life, vfs.SequentialReadsOption)
+	defer f.Close()
+	h, err := writePart(ctx, files, name, shared, func(w io.Writer) (err error) {
+		buffer := make([]byte, min(t.size, 256<<10))
+		for at := int64(0); at < t.size && err == nil; at += int64(len(buffer)) {
+			p := buffer[:min(int64(len(buffer)), t.size-at)]
+			if err = f.read(ctx, p, at); err == nil {
+				_, err = w.Write(p)
 			}
 		}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	s.kept = append(s.kept, set)
-	s.b.local.add(set)
+	if t.file != nil && t.uploaded != nil && !bytes.Equal(hashOf(h), t.uploaded.Sha256) {
+		t.file.Distrust()
+		return nil, fmt.Errorf("%w: %s", errWrongBytes, t.uploaded.File)
+	}
+	if h.File == "" {
+		return h, nil
+	}
+	switch t.uploaded = t.handle(h, false); {
+	case t.file == nil:
+	case t.durable == nil:
+		t.file.StoredAs(sourcesOf(files), t.uploaded)
+	default: // which of the two stays depends on whether this checkpoint completes
+		t.file.StoredAs(sourcesOf(files), t.durable, t.uploaded)
+	}
+	return h, nil
 }
 
-// evict drops all local copies of the state, unless a snapshot is being written.
-func (s *State) evict() {
-	if !s.upload.TryLock() {
-		return
+func hashOf(h *holdfastv1.StateHandle) []byte {
+	if h.File != "" {
+		return h.Sha256
 	}
-	defer s.upload.Unlock()
-	if s.unreleased.Load() > 0 {
-		return
-	}
-	for _, k := range s.kept {
-		s.b.local.drop(k)
-	}
-	s.kept = nil
+	sum := sha256.Sum256(h.Inline)
+	return sum[:]
 }
 
-// keepSets is how many local copies a state has at most: that of the newest
-// completed checkpoint and two that may become it.
-const keepSets = 3
-
-// forget drops local copies that are older than the newest completed checkpoint,
-// and those that nobody will ask for.
-func (s *State) forget(base *backend.Base) {
-	from := slices.IndexFunc(s.kept, func(k keptSet) bool { return base != nil && k.checkpoint == base.ID })
-	var keep []keptSet
-	for i, k := range s.kept {
-		if i < from || i != from && i <= len(s.kept)-keepSets+1 && len(s.kept) >= keepSets {
-			s.b.local.drop(k)
-			continue
+func writeMeta(ctx context.Context, files backend.Files, m meta) (*holdfastv1.StateHandle, error) {
+	return writePart(ctx, files, metaName, false, func(w io.Writer) error {
+		content, err := m.marshal()
+		if err == nil {
+			_, err = w.Write(content)
 		}
-		keep = append(keep, k)
+		return err
+	})
+}
+
+func writePart(ctx context.Context, files backend.Files, name string, shared bool, fill func(io.Writer) error) (*holdfastv1.StateHandle, error) {
+	w, err := files.Create(ctx, name, Format, shared)
+	if err != nil {
+		return nil, err
 	}
-	s.kept = keep
+	if err := fill(w); err != nil {
+		w.Abort()
+		return nil, fmt.Errorf("copy %s: %w", name, err)
+	}
+	return w.Commit()
 }

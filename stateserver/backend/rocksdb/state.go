@@ -1,38 +1,39 @@
 package rocksdb
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
-	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// State is the working state of one attempt of a subtask, kept in one Pebble database.
+// State is the working state of one attempt of a subtask, or a read-only view of a snapshot.
 type State struct {
+	life
 	b    *Backend
 	cfg  keyedstate.SpaceConfig
 	name string
-	dir  string // of this state alone
-	log  *slog.Logger
+	// dir belongs to this state alone. A view has it in memory.
+	dir      string
+	fs       vfs.FS
+	readOnly bool
 	// takeDisk is Spec.Room.
 	takeDisk func(n int) error
 
-	fs       *disk
-	db       *pebble.DB
+	// The owner changes trees and layout under shape, which Bytes takes from other goroutines.
+	shape    sync.RWMutex
+	trees    []*tree
+	layout   layout
 	memTable uint64 // bytes, of the largest
+	// mayHaveRows says of each state whether it may have lists or maps that are kept by entry.
+	mayHaveRows []bool
 
 	// Of Apply and Get.
 	check   keyedstate.Batch
-	batch   *pebble.Batch
 	key     []byte // scratch memory
 	value   []byte // scratch memory
 	lookup  lookup
@@ -40,93 +41,47 @@ type State struct {
 	order   order
 	unseen  unseen
 	sweeper sweeper
+	folding folding
 	limited bool   // a state has a limit
 	sizes   []size // by index in cfg.States
 	next    []size // scratch memory
 
-	// Of cuts.
-	room   room
-	taking *capture // the newest cut, nil once it is taken
-	cuts   uint64   // so far
-
-	// Of checkpoints, for one goroutine at a time.
-	upload sync.Mutex
-	shared map[string]*holdfastv1.StateHandle // tables that are in a checkpoint of this state, by name
-	kept   []keptSet                          // local copies of checkpoints, oldest first
-	// unreleased counts the snapshots that may still be written.
-	unreleased atomic.Int32
-
-	tables        tableCache
-	readerOptions sstable.ReaderOptions
-
-	closing sync.RWMutex // Bytes comes from anyone
-	closed  bool
+	taking *capture   // the newest cut, nil once it is taken
+	upload sync.Mutex // held while a snapshot is written
+	early  earlyUploads
 }
 
-// dbDir returns the tree's own directory.
-func (s *State) dbDir() string { return filepath.Join(s.dir, "db") }
-
-// create makes the directory and an empty tree in it.
-func (s *State) create() error {
-	if err := os.RemoveAll(s.dir); err != nil {
-		return fmt.Errorf("open state %s: %w", s.name, err)
-	}
-	if err := os.MkdirAll(s.dbDir(), 0o700); err != nil {
-		return fmt.Errorf("open state %s: %w", s.name, err)
-	}
-	s.sizes = make([]size, len(s.cfg.States))
-	s.unseen.lengths.readsLeft = leastReads
-	for i := range s.cfg.States {
-		st := &s.cfg.States[i]
+// configure prepares what depends on the named states.
+func (s *State) configure(cfg keyedstate.SpaceConfig) {
+	s.cfg, s.sizes, s.mayHaveRows = cfg, make([]size, len(cfg.States)), make([]bool, len(cfg.States))
+	for i, st := range cfg.States {
 		s.limited = s.limited || st.MaxBytes > 0
 		if st.TTLMs > 0 {
 			s.sweeper.states = append(s.sweeper.states, i)
 		}
 	}
-	s.shared = map[string]*holdfastv1.StateHandle{}
-	return s.start()
 }
 
-// start opens the tree in the directory.
-func (s *State) start() error {
-	s.fs = newDisk(s.dbDir())
-	s.fs.take = s.takeDisk
-	o := options(&s.cfg, s.fs, s.log)
-	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, s.memTable, baseLevel(s.memTable)
-	s.tables.tables, s.readerOptions = nil, readerOptions(o)
-	err := guarded(s.fs.fail, func() (err error) {
-		s.db, err = pebble.Open(s.dbDir(), o)
-		return err
-	})
-	if err == nil {
-		err = s.fs.err()
-	}
-	if err != nil {
-		return fmt.Errorf("open the tree of state %s: %w", s.name, err)
-	}
-	s.batch = s.db.NewBatch()
-	s.room = newRoom(s.memTable)
-	return nil
-}
+// HasNoRows reports that the state at an index certainly has no list or map that is kept by entry. It saves package byentry a search.
+func (s *State) HasNoRows(state int) bool { return !s.mayHaveRows[state] }
 
-// do calls f on the tree. Its error, or one of the background, loses the state,
+// do calls f on the trees. Its error, or one of the background, loses the state,
 // unless it is a refusal.
 func (s *State) do(what string, f func() error) error {
 	if err := s.alive(); err != nil {
 		return err
 	}
-	err := guarded(s.fs.fail, f)
+	err := guarded(s.fail, f)
 	if r := (refusal{}); errors.As(err, &r) {
 		return r.error
 	}
 	if err != nil {
-		s.fs.fail(fmt.Errorf("%s: %w", what, err))
+		s.fail(fmt.Errorf("%s: %w", what, err))
 	}
 	return s.alive()
 }
 
-// changed forgets what is known of the contents: the tables are other ones, and
-// there is nothing else in the tree.
+// changed forgets what is known of the contents, because the tables are other ones.
 func (s *State) changed() {
 	for i := range s.sizes {
 		s.sizes[i] = size{unknown: true}
@@ -136,53 +91,52 @@ func (s *State) changed() {
 
 // alive returns why the state is lost.
 func (s *State) alive() error {
-	if err := s.fs.err(); err != nil {
+	if err := s.err(); err != nil {
 		return fmt.Errorf("state %s is lost: %w", s.name, err)
 	}
 	return nil
 }
 
+// Maintain implements backend.Maintainer.
+func (s *State) Maintain(nowMs int64) (more bool) {
+	if s.alive() != nil || s.cutIsOpen() {
+		return false
+	}
+	folds := s.fold()
+	return s.sweepByClock(nowMs) || folds
+}
+
+var errClosed = errors.New("it is closed")
+
 // Close implements backend.State.
 func (s *State) Close() error {
-	s.closing.Lock()
-	defer s.closing.Unlock()
-	if s.closed {
-		return nil
+	if lost := s.err(); lost != nil && !s.readOnly && !errors.Is(lost, context.Canceled) && s.ctx.Err() == nil {
+		s.log.Warn("the working state is lost", "reason", lost)
 	}
-	s.closed = true
-	if s.taking != nil {
-		<-s.taking.done
-	}
+	s.fail(errClosed)
+	s.stop()
+	s.settle()
 	s.upload.Lock() // a snapshot may still be read
 	defer s.upload.Unlock()
-	s.b.local.leave(s.kept)
-	s.kept = nil
-	err := s.stop()
-	err = errors.Join(err, os.RemoveAll(s.dir))
-	s.b.closedState(s)
-	if err != nil {
+	s.early.close()
+	s.shape.Lock()
+	defer s.shape.Unlock()
+	defer s.b.closedState(s)
+	if err := s.removeTrees(); err != nil {
 		return fmt.Errorf("close state %s: %w", s.name, err)
 	}
 	return nil
 }
 
-// stop closes the tree.
-func (s *State) stop() error {
-	if s.db == nil {
-		return nil
-	}
+// removeTrees closes the trees and removes their files. The caller holds shape.
+func (s *State) removeTrees() error {
 	s.unseen.lengths.forget()
-	db := s.db
-	s.db = nil
-	if lost := s.fs.err(); lost != nil {
-		s.log.Warn("the working state is lost", "reason", lost)
-		if errors.Is(lost, errFatal) {
-			// Pebble was left in the middle of something: to close it would wait
-			// for ever. Its memory is lost until the process ends.
-			return nil
+	s.sweeper.compactions.Wait()
+	for _, t := range s.trees {
+		if err := t.close(); err != nil {
+			s.log.Debug("a tree was not closed cleanly", "err", err) // its content is discarded anyway
 		}
-		_ = guarded(s.fs.fail, func() error { return errors.Join(s.batch.Close(), db.Close()) })
-		return nil
 	}
-	return guarded(s.fs.fail, func() error { return errors.Join(s.batch.Close(), db.Close()) })
+	s.trees = nil
+	return s.fs.RemoveAll(s.dir)
 }

@@ -1,115 +1,135 @@
 package rocksdb
 
 import (
-	"bytes"
 	"errors"
-
-	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/holdfast-io/holdfast/keyedstate"
+	"sync"
+	"sync/atomic"
+	"time"
 )
 
-// sweeper walks through the states with a TTL, for ever, and removes what is over.
+// sweeper walks through the states with a TTL, round after round, and removes what has expired. Batches pay for the walk; the clock
+// drives it while they are too few.
 type sweeper struct {
-	states []int  // indexes in cfg.States of those with a TTL
-	state  int    // index in states
-	after  []byte // key of the tree, nil: from the start of the state
+	states []int    // indexes in cfg.States of those with a TTL
+	state  int      // index in states
+	at     position // the next key of that state
+
+	// dueMs is when the clock drives the walk again. busy is set if a batch has come since the clock's last step.
+	dueMs int64
+	busy  bool
+	// seen and freed are the bytes that this round has met and removed in the current state.
+	seen, freed int64
+
+	compacting  atomic.Bool
+	compactions sync.WaitGroup
 }
 
 const (
 	// sweepPerBatch and sweepPerOp are how many entries a batch pays for.
 	sweepPerBatch = 64
 	sweepPerOp    = 1
+	// sweepSlice is how many entries any other step looks at.
+	sweepSlice = 1 << 12
+	// longestRest bounds the time between two rounds.
+	longestRest = 6 * time.Hour
+	// compactBytes is the least that a round must free in an idle state to have it compacted.
+	compactBytes = 1 << 20
 )
 
-// sweep goes on with the removal of what is over, after a batch of ops.
-func (s *State) sweep(ops int, nowMs int64) error {
-	w := &s.sweeper
-	if len(w.states) == 0 || nowMs == 0 {
+// sweepAfter continues the walk after a batch of ops.
+func (s *State) sweepAfter(ops int, nowMs int64) error {
+	if len(s.sweeper.states) == 0 || nowMs == 0 {
 		return nil
 	}
-	err := s.do("sweep", func() error {
-		s.batch.Reset()
-		i := w.states[w.state]
-		last, freed, err := s.expire(&s.cfg.States[i], w.after, sweepPerBatch+sweepPerOp*ops, nowMs)
-		s.sizes[i].bytes -= freed
-		if w.after = append(w.after[:0], last...); last == nil {
-			w.after, w.state = nil, (w.state+1)%len(w.states)
-		}
+	s.sweeper.busy = true
+	return s.sweep(sweepPerBatch+sweepPerOp*ops, nowMs)
+}
+
+// sweepByClock continues the walk if a round is due, and reports whether the state is idle and the round unfinished. No cut may be open.
+func (s *State) sweepByClock(nowMs int64) (more bool) {
+	w := &s.sweeper
+	if w.dueMs == 0 {
+		s.rest(nowMs)
+	}
+	more = len(w.states) > 0 && nowMs >= w.dueMs && !w.compacting.Load() && s.sweep(sweepSlice, nowMs) == nil && !w.busy
+	w.busy = false
+	return more
+}
+
+// rest makes the next round due after a quarter of the shortest TTL.
+func (s *State) rest(nowMs int64) {
+	pause := longestRest.Milliseconds()
+	for _, i := range s.sweeper.states {
+		pause = min(pause, s.cfg.States[i].TTLMs/4)
+	}
+	s.sweeper.dueMs = nowMs + max(pause, time.Second.Milliseconds())
+}
+
+// sweep continues the walk for at most n entries.
+func (s *State) sweep(n int, nowMs int64) (err error) {
+	w := &s.sweeper
+	state := w.states[w.state]
+	if w.at, err = s.expire(state, w.at, n, nowMs); err != nil || w.at != nil {
 		return err
+	}
+	if !w.busy && w.freed >= max(compactBytes, w.seen/4) {
+		s.compact(state)
+	}
+	if w.seen, w.freed, w.state = 0, 0, (w.state+1)%len(w.states); w.state == 0 {
+		s.rest(nowMs)
+	}
+	return nil
+}
+
+// compact frees the disk space of a state's deleted entries in the background. Pebble would wait for more writes to do that.
+func (s *State) compact(state int) {
+	w, spans := &s.sweeper, s.layout[state]
+	w.compacting.Store(true)
+	w.compactions.Go(func() {
+		defer w.compacting.Store(false)
+		for _, x := range spans {
+			keys := x.bounds(state)
+			_ = s.do("compact", func() error { return x.tree.db.Compact(s.ctx, keys.LowerBound, keys.UpperBound, true) }) // the next call reports it
+		}
 	})
-	if err != nil || s.batch.Empty() {
-		return err
-	}
-	return s.commit()
 }
 
-// expire puts the removal of what is over among at most n entries behind a key into
-// the batch. It returns the last key, nil at the end of the state, and the bytes that
-// become free.
-func (s *State) expire(st *keyedstate.StateConfig, after []byte, n int, nowMs int64) (last []byte, freed int64, err error) {
-	lower, upper := stateBounds(st.ID)
-	if after != nil {
-		lower = append(bytes.Clone(after), 0)
-	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+// expire removes what has expired among at most n entries of a state. It returns where to continue, or nil at the end of the state.
+func (s *State) expire(state int, from position, n int, nowMs int64) (next position, err error) {
+	st := &s.cfg.States[state]
+	err = s.do("sweep", func() (err error) {
+		s.resetBatches()
+		c := s.layout.from(state, from)
+		for ; err == nil && c.next(); n-- {
+			if n == 0 {
+				next = c.position()
+				break
+			}
+			was, is := held{value: c.value, found: c.found}, held{}
+			if was.found {
+				is.value, is.found = st.Live(nil, was.value, nowMs)
+			}
+			size := was.bytes(len(c.userKey()))
+			freed := size - is.bytes(len(c.userKey()))
+			s.sweeper.seen += size
+			if freed > 0 || !is.found {
+				s.sweeper.freed += freed
+				s.sizes[state].bytes -= freed
+				err = s.set(c.tree, c.key, is.value, is.found)
+			}
+		}
+		return errors.Join(err, c.close())
+	})
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		if n--; n < 0 {
-			return last, freed, nil
-		}
-		last = append(last[:0], it.Key()...)
-		v, err := it.ValueAndErr()
-		if err != nil {
-			return nil, 0, err
-		}
-		value, there, err := stored(v)
-		if err != nil {
-			return nil, 0, err
-		}
-		if there {
-			live, found := st.Live(nil, value, nowMs)
-			if found && len(live) == len(value) {
-				continue
-			}
-			freed += int64(len(value) - len(live))
-			if value, there = live, found; there {
-				if err := s.batch.Set(last, append([]byte{tagValue}, value...), nil); err != nil {
-					return nil, 0, err
-				}
-				continue
-			}
-			freed += int64(len(last) - keyHeader)
-		}
-		if err := s.batch.Delete(last, nil); err != nil {
-			return nil, 0, err
-		}
-	}
-	return nil, freed, it.Error()
+	return next, s.commit()
 }
 
-// sweepAll removes everything that is over from a state.
-func (s *State) sweepAll(st *keyedstate.StateConfig, nowMs int64) error {
-	var after []byte
-	for {
-		err := s.do("sweep", func() (err error) {
-			s.batch.Reset()
-			after, _, err = s.expire(st, after, 1<<12, nowMs)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if !s.batch.Empty() {
-			if err := s.commit(); err != nil {
-				return err
-			}
-		}
-		if after == nil {
-			return nil
-		}
+// sweepAll removes everything that has expired from a state.
+func (s *State) sweepAll(state int, nowMs int64) (err error) {
+	for at := (position{}); at != nil && err == nil; {
+		at, err = s.expire(state, at, sweepSlice, nowMs)
 	}
+	return err
 }

@@ -43,7 +43,7 @@ func (s *State) admit(sections []keyedstate.Section, nowMs int64) error {
 func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (swept bool, err error) {
 	st, z := &s.cfg.States[i], &s.next[i]
 	for {
-		if err := s.measure(z, st, s.check.Bound(i)); err != nil {
+		if err := s.measure(z, i, s.check.Bound(i)); err != nil {
 			return swept, err
 		}
 		if !z.exact {
@@ -61,7 +61,7 @@ func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (s
 		if swept || st.TTLMs == 0 {
 			return swept, &keyedstate.StateTooLargeError{StateID: st.ID, Bytes: z.bytes + grown, Limit: st.MaxBytes}
 		}
-		if err := s.sweepAll(st, nowMs); err != nil {
+		if err := s.sweepAll(i, nowMs); err != nil {
 			return swept, err
 		}
 		swept, *z = true, size{unknown: true}
@@ -71,7 +71,8 @@ func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (s
 
 // measure makes z exact if the bound could reach the limit, and lets go of
 // exactness far below it.
-func (s *State) measure(z *size, st *keyedstate.StateConfig, bound int64) error {
+func (s *State) measure(z *size, state int, bound int64) error {
+	st := &s.cfg.States[state]
 	if z.exact {
 		z.exact = z.bytes+bound > st.MaxBytes/2
 		return nil
@@ -80,8 +81,8 @@ func (s *State) measure(z *size, st *keyedstate.StateConfig, bound int64) error 
 		return nil
 	}
 	return s.do("count", func() error {
-		w, err := walk(s.db, wholeState(st.ID, false), noLimit)
-		*z = size{bytes: w.live.bytes, exact: w.live.bytes+bound > st.MaxBytes/2}
+		live, _, err := s.layout.count(state, noLimit)
+		*z = size{bytes: live.bytes, exact: live.bytes+bound > st.MaxBytes/2}
 		return err
 	})
 }

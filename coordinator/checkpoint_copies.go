@@ -1,0 +1,109 @@
+package coordinator
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Nodes keep copies of checkpoint files on their disks (rules F1 and F5 of stateserver/backend/LARGE-STATE.md). The log does not record
+// the copies; it only says where they are to be expected.
+
+// KeeperBytes is the size of a subtask's files above which a second node keeps a copy of them.
+const KeeperBytes = 64 << 20
+
+// FileBytes returns the total size of some parts of a snapshot.
+func FileBytes(handles []*holdfastv1.StateHandle) (n uint64) {
+	for _, h := range handles {
+		n += h.GetSize()
+	}
+	return n
+}
+
+// keeperOf returns the node that keeps a standby copy of a subtask's files, or "". The choice does not depend on the job's id, so that a
+// new version finds the same keepers.
+func (m *Machine) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
+	host := ref.Subtask.AckNodeId
+	if host == "" || !ref.Job.Spec.Checkpoint.GetIncremental() || FileBytes(handles) <= KeeperBytes {
+		return ""
+	}
+	best := uint64(0)
+	for _, n := range m.nodes {
+		if n.NodeId == host || !slices.Contains(n.StateBackends, RocksDBBackend) {
+			continue
+		}
+		sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d/%s", ref.Job.Spec.Name, ref.Vertex.OperatorUid, ref.Subtask.Index, n.NodeId))
+		if weight := binary.BigEndian.Uint64(sum[:]); weight >= best {
+			keeper, best = n.NodeId, weight
+		}
+	}
+	return keeper
+}
+
+// Holders returns the nodes that are expected to have the files from which a subtask would start, with about how many bytes each has.
+func (m *Machine) Holders(subtask uint64) map[string]uint64 {
+	ref, ok := m.bySubtask[subtask]
+	if !ok || !sharesFiles(ref.Job) {
+		return nil
+	}
+	holders := map[string]uint64{}
+	add := func(of SubtaskRef, c *holdfastv1.Checkpoint) {
+		was, is := of.Subtask, ref.Subtask
+		start, end := max(was.KeyGroupStart, is.KeyGroupStart), min(was.KeyGroupEnd, is.KeyGroupEnd)
+		if start >= end || was.AckNodeId == "" {
+			return
+		}
+		handles := ackOf(c, was.Id).GetHandles()
+		bytes := FileBytes(handles) * uint64(end-start) / uint64(was.KeyGroupEnd-was.KeyGroupStart)
+		holders[was.AckNodeId] += bytes
+		if keeper := m.keeperOf(of, handles); keeper != "" {
+			holders[keeper] += bytes - bytes/10 // a keeper lacks the newest files
+		}
+	}
+	origin := m.byID[originOf(ref.Job)]
+	if origin == nil {
+		add(ref, completedCheckpoint(ref.Job))
+		return holders
+	}
+	ForSubtasks(origin, func(v vertexState, st subtaskState) {
+		if slices.ContainsFunc(v.StateIds, func(s *holdfastv1.StateId) bool { return slices.Contains(ref.Vertex.Chain, s.OperatorUid) }) {
+			add(SubtaskRef{origin, v, st}, remembered(origin, ref.Job.Restore.CheckpointId))
+		}
+	})
+	return holders
+}
+
+// NamedFiles are the files of one subtask in a retained or pending checkpoint. The fields are shared with the machine and must not be changed.
+type NamedFiles struct {
+	Subtask     uint64
+	DirectoryID string
+	Config      *holdfastv1.CheckpointConfig
+	Handles     []*holdfastv1.StateHandle
+	// Keeper is the node that is to download them, or "".
+	Keeper string
+}
+
+// NamedFiles lists all files of which a copy may be useful to a node.
+func (m *Machine) NamedFiles() (out []NamedFiles) {
+	for _, j := range m.jobs {
+		if !sharesFiles(j) || Ended(j.Status) && !m.stateNeeded(j) {
+			continue
+		}
+		for _, c := range append(slices.Clip(j.History), j.Pending) {
+			if !c.GetRetained() && c != j.Pending {
+				continue
+			}
+			for _, a := range c.GetAcks() {
+				f := NamedFiles{Subtask: a.SubtaskId, DirectoryID: directoryID(j), Config: j.Spec.Checkpoint, Handles: a.Handles}
+				if c.Id == j.LatestCompleted && !Ended(j.Status) {
+					f.Keeper = m.keeperOf(m.bySubtask[a.SubtaskId], a.Handles)
+				}
+				out = append(out, f)
+			}
+		}
+	}
+	return out
+}

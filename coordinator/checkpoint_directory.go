@@ -1,0 +1,156 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A job that continues another one may keep its checkpoints in that job's directory, and so share its files. These are the rules F6 and F7 of
+// stateserver/backend/LARGE-STATE.md.
+
+// RocksDBBackend is the backend whose files a later generation can adopt.
+const RocksDBBackend = "rocksdb"
+
+// directoryID returns the name of a job's directory below its checkpoint directory.
+func directoryID(j jobState) string { return cmp.Or(j.SharedDirectoryId, j.JobId) }
+
+// directoryURL returns the URL of a job's directory.
+func directoryURL(j jobState) string { return j.Spec.Checkpoint.GetDirectory() + "/" + directoryID(j) }
+
+// sharers returns all jobs that use the directory of j, including j, oldest first.
+func (m *Machine) sharers(j jobState) (out []jobState) {
+	if j.SharedDirectoryId == "" {
+		return []jobState{j}
+	}
+	for _, x := range m.jobs {
+		if x.SharedDirectoryId == j.SharedDirectoryId {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// sharesFiles reports whether the checkpoints of a job are files that other subtasks can open as they are.
+func sharesFiles(j jobState) bool {
+	return j.Spec.StateBackend.GetName() == RocksDBBackend && CheckpointsEnabled(j) &&
+		j.Spec.Checkpoint.Storage == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
+}
+
+// joinDirectory lets j, which continues from, use the directory of its restore point if that is possible.
+func (m *Machine) joinDirectory(j, from jobState) {
+	origin := m.byID[j.Restore.From.GetJob()]
+	if !m.Has(feature.SharedFiles) || j.Fresh || origin == nil || !sharesFiles(j) || !sharesFiles(origin) || j.Spec.Name != origin.Spec.Name ||
+		j.Spec.Checkpoint.Directory != origin.Spec.Checkpoint.Directory || !remembered(origin, j.Restore.CheckpointId).GetRetained() {
+		return
+	}
+	others := m.sharers(origin)
+	takesOver := from.ReplacedByJobId == j.JobId && slices.Contains(others, from)
+	if slices.ContainsFunc(others, func(x jobState) bool { return !Ended(x.Status) || x.DeleteDirectory || retainsForUser(x) && !takesOver }) {
+		return
+	}
+	origin.SharedDirectoryId, j.SharedDirectoryId = directoryID(origin), directoryID(origin)
+	m.touch(origin)
+	for _, x := range others {
+		j.NextCheckpointId = max(j.NextCheckpointId, x.NextCheckpointId)
+	}
+}
+
+// retainsForUser reports whether an ended job has checkpoints that stay until the user deletes them.
+func retainsForUser(j jobState) bool { return keepsCheckpoints(j) && len(kept(j)) > 0 }
+
+// directoryInUse reports whether a job that has not ended uses the directory of j.
+func (m *Machine) directoryInUse(j jobState) bool {
+	return slices.ContainsFunc(m.sharers(j), func(x jobState) bool { return !Ended(x.Status) })
+}
+
+// subsumeSharers ends the retention of the other jobs in the directory of j, which has completed its first checkpoint.
+func (m *Machine) subsumeSharers(j jobState) {
+	if j.SharedDirectoryId == "" {
+		return
+	}
+	for _, x := range m.sharers(j) {
+		x.CheckpointsSubsumed = x != j
+	}
+	m.settleShared(j)
+}
+
+// settleShared is settleEnded for all ended jobs of a shared directory. Their retained checkpoints keep their handles in the log, because
+// the other jobs must know which files to spare.
+func (m *Machine) settleShared(j jobState) {
+	all, empty := m.sharers(j), true
+	for _, x := range all {
+		if Ended(x.Status) && !m.stateNeeded(x) {
+			m.settleSharer(x)
+		}
+		empty = empty && Ended(x.Status) && len(kept(x)) == 0 && !outputWaits(x)
+		m.touch(x)
+	}
+	if empty {
+		for _, x := range all {
+			x.Deletions = nil
+		}
+		all[len(all)-1].DeleteDirectory = true
+	}
+}
+
+// settleSharer releases the checkpoints of an ended job that no other job can start from, unless the user retains them.
+func (m *Machine) settleSharer(j jobState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { st.FinishedHandles = nil })
+	if !keepsCheckpoints(j) {
+		for _, c := range j.History {
+			if c.Retained && !pinned(c) {
+				m.release(j, c)
+			}
+		}
+		subsumeRestored(j)
+	}
+	if len(kept(j)) == 0 {
+		m.settleTopics(j)
+	}
+}
+
+// neededInDirectory returns the files in the directory of j that any job needs.
+func (m *Machine) neededInDirectory(j jobState) map[string]bool {
+	needed := map[string]bool{}
+	for _, x := range m.sharers(j) {
+		neededFiles(x, needed)
+	}
+	return needed
+}
+
+// inheritedOutput adds the files of unpublished output that any job took over from the jobs of a shared directory.
+func (m *Machine) inheritedOutput(j jobState, needed map[string]bool) {
+	if j.SharedDirectoryId == "" {
+		return
+	}
+	dir := directoryURL(j) + "/"
+	for _, x := range m.jobs {
+		for _, s := range x.Sinks {
+			for _, f := range unitFiles(s.Units...) {
+				if name, ok := strings.CutPrefix(UnitURL(baseURL(x, s), f.Path), dir); ok {
+					needed[name] = true
+				}
+			}
+		}
+	}
+}
+
+// firstBase returns the shareable files of a job's restore point, if that is its base: it has no completed checkpoint of its own yet.
+func (m *Machine) firstBase(j jobState) (id uint64, handles []*holdfastv1.StateHandle) {
+	origin := m.byID[originOf(j)]
+	if origin == nil || directoryID(origin) != directoryID(j) {
+		return 0, nil
+	}
+	for _, a := range remembered(origin, j.Restore.CheckpointId).GetAcks() {
+		for _, h := range BackendParts(a.Handles) {
+			if strings.HasPrefix(h.File, SharedDir) {
+				handles = append(handles, h)
+			}
+		}
+	}
+	return j.Restore.CheckpointId, handles
+}

@@ -1,0 +1,210 @@
+package coordinator
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+	"pgregory.net/rapid"
+
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// family drives the generations of a job, whose hosts share files, beside a checkpoint storage.
+type family struct {
+	*Log
+	r    *rapid.T
+	spec *holdfastv1.JobSpec
+	// stored has the files of the storage by their paths. promised are the files of the newest checkpoint, if the user retains it.
+	stored   map[string]bool
+	promised []string
+	jobs     int
+}
+
+func newFamily(t *testing.T, r *rapid.T, retention holdfastv1.CheckpointRetention) *family {
+	f := &family{Log: NewLog(t), r: r, spec: OnDisk(CoPartitioned(CounterSpec("count"), 2)), stored: map[string]bool{}}
+	f.SetVersion(feature.SharedFiles.Version())
+	f.Hosts()
+	f.spec.Checkpoint.Retention, f.spec.Checkpoint.Incremental = retention, true
+	f.Must(f.Deploy(f.spec, "v", f.newID()))
+	return f
+}
+
+func (f *family) newID() string {
+	f.jobs++
+	return fmt.Sprint("job", f.jobs)
+}
+
+// run starts new attempts of the working job, unless it runs.
+func (f *family) run() jobState {
+	j := f.Named("count")
+	if Ended(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+		return j
+	}
+	f.Do(Splits(j.JobId, 0, 0))
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
+		token := f.Must(Assign(j.JobId, targetOn(st.Id, st.FencingToken, fmt.Sprint(st.Id), "node", "inc"))).FencingToken
+		f.Do(&internalv1.Command{Command: &internalv1.Command_LoadState{LoadState: &internalv1.LoadState{SubtaskId: st.Id, FencingToken: token, Chunk: 1, Last: true}}})
+	})
+	return j
+}
+
+// checkpoint lets each subtask share some files of its base and add two, with a clean-up before each ack.
+func (f *family) checkpoint() {
+	j := f.run()
+	if Ended(j.Status) {
+		return
+	}
+	n := f.Must(Begin(j.JobId)).CheckpointId
+	var named []string
+	for i, st := range j.Vertices[0].Subtasks {
+		base, inBase := f.M.BaseOf(st.Id)
+		handles := []*holdfastv1.StateHandle{file(sst(st.FencingToken, 0, st.Id, fmt.Sprint("early", n)), false)}
+		for _, h := range inBase {
+			if strings.HasPrefix(h.File, SharedDir) && rapid.Bool().Draw(f.r, "shares") {
+				handles = append(handles, file(h.File, true))
+			}
+		}
+		handles = append(handles, file(sst(st.FencingToken, n, st.Id, "new"), false), file(CheckpointDir(n)+FilePrefix(st.FencingToken, n, st.Id)+"META", false))
+		for _, h := range handles {
+			if named = append(named, directoryID(j)+"/"+h.File); !h.Shared {
+				f.stored[named[len(named)-1]] = true
+			}
+		}
+		f.cleanUp()
+		if rapid.IntRange(0, 7).Draw(f.r, "abort") == 7 {
+			f.Must(Abort(j.JobId, n))
+			return
+		}
+		ack := HostAck(st.Id, st.FencingToken, n, base)
+		ack.Positions[0].Partition = uint32(i)
+		ack.Handles, ack.Runs = ShortenHandles(handles, inBase)
+		f.Must(AckOnHost(ack))
+		got := ackOf(remembered(j, n), st.Id).Handles
+		if len(ack.Handles) != 3 || !slices.EqualFunc(got, handles, func(a, b *holdfastv1.StateHandle) bool { return proto.Equal(a, b) }) {
+			f.r.Fatalf("an ack with %d handles has become %v, want %v", len(ack.Handles), got, handles)
+		}
+	}
+	if j.Spec.Checkpoint.Retention == holdfastv1.CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION {
+		f.promised = named
+	}
+}
+
+// cleanUp does the work of the leader.
+func (f *family) cleanUp() {
+	remove := func(prefix string) {
+		maps.DeleteFunc(f.stored, func(path string, _ bool) bool {
+			return path == prefix || strings.HasSuffix(prefix, "/") && strings.HasPrefix(path, prefix)
+		})
+	}
+	for _, e := range f.M.Exports() {
+		c := exported(e.CheckpointID, false, "written", nil)
+		c.GetRecordExport().JobId = e.JobID
+		f.Must(c)
+	}
+	for _, d := range f.M.Deletions() {
+		for _, name := range d.Files {
+			remove(d.DirectoryID + "/" + name)
+		}
+		if d.All {
+			remove(d.DirectoryID + "/")
+		}
+		c := deleted(&internalv1.FilesDeleted{Files: d.Files, Directory: d.All})
+		c.GetFilesDeleted().JobId = d.JobID
+		f.Must(c)
+	}
+	for _, d := range f.M.JobDirectories() {
+		for path := range f.stored {
+			name, ok := strings.CutPrefix(path, d.DirectoryID+"/")
+			shared := f.M.byID[d.JobID].SharedDirectoryId != "" // the log knows what its manifests name
+			if ok && (len(f.M.Orphans(d.JobID, []string{name})) > 0 || shared && len(f.M.OrphansOfEnded(d.JobID, []string{name}, nil)) > 0) {
+				delete(f.stored, path)
+			}
+		}
+	}
+}
+
+func (f *family) step() {
+	j, id := f.Named("count"), f.newID()
+	switch rapid.IntRange(0, 9).Draw(f.r, "step") {
+	case 4:
+		f.Do(f.Deploy(f.spec, id, id))
+	case 5:
+		f.Do(&internalv1.Command{Command: &internalv1.Command_Rollback{Rollback: &internalv1.Rollback{JobId: j.JobId, NewJobId: id, FromTakeOver: true}}})
+	case 6:
+		to := 3 - j.Vertices[0].Parallelism
+		f.Do(RescaleJob(j.JobId, id, &holdfastv1.ParallelismOverride{OperatorUid: "source", Parallelism: to, Declared: 2},
+			&holdfastv1.ParallelismOverride{OperatorUid: "counter", Parallelism: to, Declared: 2}))
+	case 7:
+		f.Do(dropState(rapid.SampledFrom(f.M.jobs).Draw(f.r, "job").JobId))
+	case 8:
+		f.Do(cancelKeeping(j.JobId))
+		f.cleanUp()
+		f.Do(continuing(f.spec, id, rapid.SampledFrom(f.M.jobs).Draw(f.r, "job").JobId, 0))
+	default:
+		f.checkpoint()
+	}
+	f.Do(TakeOver(j.JobId, id, j.LatestCompleted))
+}
+
+func (f *family) check() {
+	needed := slices.Clone(f.promised)
+	for _, j := range f.M.jobs {
+		for _, id := range kept(j) {
+			for _, a := range remembered(j, id).Acks {
+				for _, h := range a.Handles {
+					needed = append(needed, directoryID(j)+"/"+h.File)
+				}
+			}
+		}
+	}
+	for _, path := range needed {
+		if !f.stored[path] {
+			f.r.Fatalf("%s is deleted", path)
+		}
+	}
+}
+
+// Rules F6, F7, F10 and F11: no needed file is deleted, and in the end no other file is left.
+func TestSharedDirectory_Generations(t *testing.T) {
+	shared := 0
+	rapid.Check(t, func(r *rapid.T) {
+		f := newFamily(t, r, rapid.SampledFrom([]holdfastv1.CheckpointRetention{0, holdfastv1.CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION}).Draw(r, "retention"))
+		for range 25 {
+			f.step()
+			f.cleanUp()
+			f.check()
+		}
+		if j := f.Named("count"); directoryID(j) != j.JobId {
+			shared++
+		}
+		f.Do(cancelKeeping(f.Named("count").JobId))
+		for _, j := range rapid.Permutation(f.M.jobs).Draw(r, "order") {
+			f.Do(dropState(j.JobId))
+			f.cleanUp()
+			f.check()
+		}
+		if f.promised == nil && len(f.stored) > 0 {
+			r.Fatalf("%v are left", f.stored)
+		}
+	})
+	if shared == 0 {
+		t.Error("no job has shared a directory")
+	}
+}
+
+func TestAck_RunsBeyondTheBase(t *testing.T) {
+	f := newFamily(t, nil, 0)
+	j := f.run()
+	ack := HostAck(1, j.Vertices[0].Subtasks[0].FencingToken, f.Must(Begin(j.JobId)).CheckpointId, 0)
+	for _, run := range []*internalv1.HandleRun{{Count: 1}, {At: 1}, {From: math.MaxUint32, Count: 1}} {
+		ack.Runs = []*internalv1.HandleRun{run}
+		f.Refused(AckOnHost(ack), holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST)
+	}
+}

@@ -1,0 +1,134 @@
+package coordinator
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are relative to
+// that directory. Any node may delete the result, however far behind its log is; the age only spares uploads that are about to fail.
+func (m *Machine) Orphans(jobID string, files []string) []string {
+	j := m.byID[jobID]
+	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
+		return nil // what is kept is in the metadata, and not remembered here
+	}
+	spared := m.sparedFiles(j)
+	var out []string
+	for _, f := range files {
+		if !spared(f) && m.settled(j, f) {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// sparedFiles returns a function that reports whether any job needs a file in the directory of j.
+func (m *Machine) sparedFiles(j jobState) func(file string) bool {
+	sharers, needed := m.sharers(j), m.neededInDirectory(j)
+	m.inheritedOutput(j, needed)
+	// The manifests of an earlier generation may name published output, which the log has forgotten.
+	through := uint64(0)
+	for _, x := range sharers {
+		if x != j && retainsForUser(x) {
+			through = max(through, x.LatestCompleted)
+		}
+	}
+	return func(file string) bool {
+		if needed[file] {
+			return true
+		}
+		if n, ok := checkpointOf(file); ok {
+			return slices.ContainsFunc(sharers, func(x jobState) bool { return x != j && remembered(x, n).GetRetained() })
+		}
+		_, n, _, _ := parseFile(file)
+		return n != 0 && n <= through
+	}
+}
+
+// settled reports whether no future ack, pack or manifest of j can name a file that none names now.
+func (m *Machine) settled(j jobState, file string) bool {
+	if !strings.HasPrefix(file, SharedDir) {
+		n, ok := checkpointOf(file)
+		return ok && decided(j, n) && !remembered(j, n).GetRetained()
+	}
+	token, checkpoint, subtask, ok := parseFile(file)
+	switch st := m.bySubtask[subtask].Subtask; {
+	case !ok:
+		return false
+	case checkpoint != 0:
+		return decided(j, checkpoint) && !packMayCome(j, file)
+	case st == nil:
+		return j.SharedDirectoryId != "" && subtask < m.nextSubtaskID // of a forgotten generation
+	default:
+		return token < st.FencingToken || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
+	}
+}
+
+// OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so the caller
+// reads the manifests and passes them in named. No file is still being written, whatever its name says.
+func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
+	j := m.byID[jobID]
+	if j == nil || !m.keepsDirectory(j) {
+		return nil
+	}
+	spared := m.sparedFiles(j)
+	var out []string
+	for _, f := range files {
+		n, own := checkpointOf(f)
+		_, _, _, upload := parseFile(f)
+		switch {
+		case named[f] || spared(f):
+		case own && !remembered(j, n).GetRetained(), upload && (own || strings.HasPrefix(f, SharedDir)):
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// keepsDirectory reports whether a job has ended and keeps checkpoints, all with their
+// manifests, and nothing of it is still to be written or deleted.
+func (m *Machine) keepsDirectory(j jobState) bool {
+	return retainsForUser(j) && !outstanding(j) && !m.directoryInUse(j)
+}
+
+// decided reports whether nothing is written for a checkpoint any more.
+func decided(j jobState, id uint64) bool { return id < j.NextCheckpointId && id != j.Pending.GetId() }
+
+// checkpointOf reads the checkpoint in whose directory a file is.
+func checkpointOf(file string) (id uint64, ok bool) {
+	dir, _, _ := strings.Cut(file, "/")
+	id, err := strconv.ParseUint(strings.TrimPrefix(dir, "chk-"), 10, 64)
+	return id, err == nil && CheckpointDir(id) == dir+"/"
+}
+
+// JobDirectory is where a job keeps its checkpoints.
+type JobDirectory struct {
+	JobID string
+	// Directory is that of the job's specification; DirectoryID names the job's directory below it.
+	Directory, DirectoryID string
+	// TimeoutMs is how long a checkpoint may take: files that are younger may be of an
+	// upload that goes on.
+	TimeoutMs uint64
+	// Kept are the checkpoints of a job that has ended; nil: the job goes on.
+	Kept []uint64
+}
+
+// JobDirectories lists the directories of running jobs, and of ended jobs that keep checkpoints.
+func (m *Machine) JobDirectories() []JobDirectory {
+	var out []JobDirectory
+	for _, j := range m.jobs {
+		d := JobDirectory{JobID: j.JobId, DirectoryID: directoryID(j), Directory: j.Spec.Checkpoint.GetDirectory(), TimeoutMs: j.Spec.Checkpoint.GetTimeoutMs()}
+		switch {
+		case d.Directory == "":
+		case !Ended(j.Status):
+			out = append(out, d)
+		case m.keepsDirectory(j):
+			d.Kept = kept(j)
+			out = append(out, d)
+		}
+	}
+	return out
+}

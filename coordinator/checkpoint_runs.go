@@ -1,0 +1,56 @@
+package coordinator
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// ShortenHandles replaces the handles of an ack that repeat its base by runs (rule F11). base is the result of BaseOf.
+func ShortenHandles(handles, base []*holdfastv1.StateHandle) (rest []*holdfastv1.StateHandle, runs []*internalv1.HandleRun) {
+	type part struct{ name, file string }
+	inBase := make(map[part]uint32, len(base))
+	for i, h := range base {
+		inBase[part{h.Name, h.File}] = uint32(i)
+	}
+	var last *internalv1.HandleRun
+	for at, h := range handles {
+		switch from, ok := inBase[part{h.Name, h.File}]; {
+		case !ok || !proto.Equal(h, asShared(base[from])):
+			rest, last = append(rest, h), nil
+		case last != nil && last.From+last.Count == from:
+			last.Count++
+		default:
+			last = &internalv1.HandleRun{At: uint32(at), From: from, Count: 1}
+			runs = append(runs, last)
+		}
+	}
+	return rest, runs
+}
+
+// expandHandles is the inverse of ShortenHandles.
+func expandHandles(rest []*holdfastv1.StateHandle, runs []*internalv1.HandleRun, base []*holdfastv1.StateHandle) (all []*holdfastv1.StateHandle, e *holdfastv1.Error) {
+	for i, r := range runs {
+		between, end := int(r.At)-len(all), int(r.From)+int(r.Count)
+		if between < 0 || between > len(rest) || end > len(base) || len(all) > MaxHandles {
+			return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("run %d does not fit the handles of the ack and its base", i), "field", "runs")
+		}
+		all, rest = append(all, rest[:between]...), rest[between:]
+		for _, h := range base[r.From:end] {
+			all = append(all, asShared(h))
+		}
+	}
+	return append(all, rest...), nil
+}
+
+// asShared returns the handle by which a later checkpoint names the same file.
+func asShared(h *holdfastv1.StateHandle) *holdfastv1.StateHandle {
+	if !h.Shared {
+		h = proto.CloneOf(h)
+		h.Shared = true
+	}
+	return h
+}

@@ -1,0 +1,57 @@
+package backend
+
+import (
+	"context"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
+)
+
+// The interfaces in this file are optional. They keep costs independent of the size of a state; see LARGE-STATE.md.
+
+// SourcedFiles is a Files that can be read by range, and perhaps from other nodes. It stays usable after the call that it was given to.
+type SourcedFiles interface {
+	Files
+	Sources() filestore.Sources
+}
+
+// Viewer is a Backend that can look keys up in a snapshot without reading all of it.
+type Viewer interface {
+	// View opens a snapshot as a State that supports only Get, Scan and Close. ctx bounds the opening, and spec.Lifetime the reads. A read
+	// does not wait for a storage that is away: it fails, and so does every later one.
+	View(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (State, error)
+}
+
+// Adopter is a State that can start from the files of other subtasks (rule F8).
+type Adopter interface {
+	// Adopt is like Restore for the snapshots of all subtasks whose key groups overlap those of this state. Load may then add the states
+	// that no donor has.
+	Adopt(ctx context.Context, files Files, donors []Donor) error
+}
+
+// Donor is the snapshot of one subtask of an earlier job that had the same number of key groups.
+type Donor struct {
+	Handles []*holdfastv1.StateHandle
+	// States maps the numbers of the states to adopt to their new numbers. Kind, type and TTL must be unchanged.
+	States map[uint32]uint32
+}
+
+// EarlyUploader is a State that can upload files between incremental checkpoints (rule F10).
+type EarlyUploader interface {
+	// UploadEarly is called at most once, by the goroutine that has just written a snapshot.
+	UploadEarly(files EarlyFiles)
+}
+
+// EarlyFiles creates files that any later checkpoint of the same attempt may name.
+type EarlyFiles interface {
+	Files
+	// Delete deletes such a file. No completed or pending checkpoint may name it.
+	Delete(ctx context.Context, h *holdfastv1.StateHandle) error
+}
+
+// Maintainer is a State that has work to do even when no changes arrive, such as removing expired entries.
+type Maintainer interface {
+	// Maintain works for a few milliseconds, and reports whether more work is due. The owner calls it about once a second, and more often
+	// while it returns true. If the work fails, the state is lost and its next call says so.
+	Maintain(nowMs int64) (more bool)
+}

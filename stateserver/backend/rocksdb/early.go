@@ -1,0 +1,155 @@
+package rocksdb
+
+import (
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/backend"
+)
+
+// earlyUploads uploads the large tables of compactions between checkpoints (rule F10). Failures are ignored: the next checkpoint then uploads
+// the table itself, and what is left over becomes an orphan when the attempt ends.
+type earlyUploads struct {
+	worker sync.WaitGroup
+
+	mu sync.Mutex
+	// wake is nil unless the state uploads early. leastBytes is the size from which it does so.
+	wake       chan struct{}
+	leastBytes int64
+	queue      []queuedTable
+	// files has the uploads that no completed checkpoint is known to name.
+	files map[*table]*earlyFile
+}
+
+type queuedTable struct {
+	tree *tree
+	name string
+}
+
+type earlyFile struct {
+	*holdfastv1.StateHandle
+	// acked is set while a checkpoint that names the file may have completed.
+	acked bool
+}
+
+// UploadEarly implements backend.EarlyUploader.
+func (s *State) UploadEarly(files backend.EarlyFiles) {
+	e := &s.early
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.wake, e.leastBytes, e.files = make(chan struct{}, 1), s.b.earlyBytes, map[*table]*earlyFile{}
+	e.worker.Go(func() {
+		for s.ctx.Err() == nil {
+			queue, unused := e.takeWork()
+			for _, h := range unused {
+				_ = files.Delete(s.ctx, h)
+			}
+			for _, q := range queue {
+				s.uploadEarly(files, q)
+			}
+			select {
+			case <-e.wake:
+			case <-s.ctx.Done():
+			}
+		}
+	})
+}
+
+func (s *State) uploadEarly(files backend.Files, q queuedTable) {
+	t, err := q.tree.fs.acquire(q.name)
+	if err != nil {
+		return // it has been compacted again
+	}
+	defer t.release()
+	select {
+	case t.uploading <- struct{}{}:
+		defer func() { <-t.uploading }()
+	default:
+		return // a checkpoint is uploading it
+	}
+	if t.uploaded != nil || t.file == nil || s.ctx.Err() != nil {
+		return
+	}
+	// The final state of a subtask has checkpoint 0 in its names too.
+	if h, err := s.uploadTable(s.ctx, files, t, "early."+t.part, true); err == nil && h.File != "" {
+		t.durable = t.uploaded
+		t.file.Disown()
+		s.early.mu.Lock()
+		defer s.early.mu.Unlock()
+		s.early.files[t] = &earlyFile{StateHandle: h}
+	}
+}
+
+// takeWork returns the tables to upload and the files to delete.
+func (e *earlyUploads) takeWork() (queue []queuedTable, unused []*holdfastv1.StateHandle) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for t, f := range e.files {
+		if !f.acked && t.refs.Load() == 0 {
+			unused = append(unused, f.StateHandle)
+			delete(e.files, t)
+		}
+	}
+	queue, e.queue = e.queue, nil
+	return queue, unused
+}
+
+// poke wakes the worker, if there is one. The caller holds mu.
+func (e *earlyUploads) poke() {
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
+}
+
+// compacted queues the tables that a compaction has written.
+func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.wake == nil || c.Err != nil {
+		return
+	}
+	for _, x := range c.Output.Tables {
+		if int64(x.Size) >= e.leastBytes {
+			e.queue = append(e.queue, queuedTable{t, tableName(uint64(x.FileNum))})
+		}
+	}
+	e.poke()
+}
+
+// begin learns from the base of a checkpoint what became of the previous ack.
+func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if base == nil || base.ID >= checkpoint {
+		// The outcome is unknown, and older files may have become invisible: neither use nor delete them.
+		clear(e.files)
+		return
+	}
+	named := map[string]bool{}
+	for _, h := range base.Handles {
+		named[h.GetFile()] = true
+	}
+	for t, f := range e.files {
+		if f.acked = false; named[f.File] {
+			delete(e.files, t)
+		}
+	}
+	e.poke()
+}
+
+// claim returns the early upload of a table for an ack, or nil.
+func (e *earlyUploads) claim(t *table) *holdfastv1.StateHandle {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	f := e.files[t]
+	if f == nil {
+		return nil
+	}
+	f.acked = true
+	return f.StateHandle
+}
+
+func (e *earlyUploads) close() { e.worker.Wait() }

@@ -1,0 +1,33 @@
+package rocksdb
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+)
+
+// life is what the trees and files of one state have in common.
+type life struct {
+	// ctx ends when the state is about to be closed.
+	ctx  context.Context
+	stop context.CancelFunc
+	log  *slog.Logger
+	// waits is set if reads wait for a storage that is away, instead of failing.
+	waits atomic.Bool
+	// warned is the minute of the last warning about that.
+	warned atomic.Int64
+	// slowReads counts the random reads of tables that had to wait.
+	slowReads atomic.Int64
+	lost      atomic.Pointer[error]
+}
+
+// fail marks the state as lost. The first reason is kept.
+func (l *life) fail(err error) { l.lost.CompareAndSwap(nil, &err) }
+
+// err returns why the state is lost, or nil.
+func (l *life) err() error {
+	if err := l.lost.Load(); err != nil {
+		return *err
+	}
+	return nil
+}

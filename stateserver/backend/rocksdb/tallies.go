@@ -1,0 +1,147 @@
+package rocksdb
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+)
+
+// tally is what tables hold of one state, including entries that were since written again.
+type tally struct {
+	// Values counts values and merge operands; ValueBytes has their keys and values as they are stored.
+	Values, ValueBytes int64
+	// Deletes counts deletions; DeleteBytes has their keys.
+	Deletes, DeleteBytes int64
+}
+
+func (t tally) plus(o tally) tally {
+	return tally{t.Values + o.Values, t.ValueBytes + o.ValueBytes, t.Deletes + o.Deletes, t.DeleteBytes + o.DeleteBytes}
+}
+
+// tallies has a tally for each state, by the number of the state.
+type tallies map[uint32]tally
+
+// listAgain is how often the tables are listed again because a compaction changed them while they were read.
+const listAgain = 20
+
+// inTables adds up what the tables of the tree hold of the state with a number.
+func (t *tree) inTables(number uint32) (sum tally, err error) {
+	sum, err = t.addTables(number)
+	for tries := 0; errors.Is(err, fs.ErrNotExist) && tries < listAgain; tries++ {
+		sum, err = t.addTables(number)
+	}
+	return sum, err
+}
+
+func (t *tree) addTables(number uint32) (sum tally, err error) {
+	levels, err := t.db.SSTables()
+	for _, info := range slices.Concat(levels...) {
+		first, _, _, ok := splitKey(info.Smallest.UserKey)
+		last, _, _, ok2 := splitKey(info.Largest.UserKey)
+		if !ok || !ok2 {
+			return sum, errValue
+		}
+		if number < first || number > last {
+			continue
+		}
+		x, err := t.fs.acquire(tableName(uint64(info.BackingSSTNum)))
+		if err != nil {
+			return sum, err
+		}
+		all, err := t.talliesOf(x, number, first == last && !info.Virtual)
+		if x.release(); err != nil {
+			return sum, err
+		}
+		if info.Virtual {
+			sum = sum.plus(all.share(number, first, last, float64(info.Size)/float64(x.size)))
+		} else {
+			sum = sum.plus(all[number])
+		}
+	}
+	return sum, err
+}
+
+// share estimates what is left of a state in an excised table, which has a fraction of its file and the states from first to last.
+func (all tallies) share(number, first, last uint32, fraction float64) tally {
+	var whole, within int64
+	for n, t := range all {
+		if whole += t.ValueBytes + t.DeleteBytes; n >= first && n <= last {
+			within += t.ValueBytes + t.DeleteBytes
+		}
+	}
+	fraction = min(1, fraction*float64(whole)/float64(max(within, 1)))
+	t, of := all[number], func(n int64) int64 { return int64(fraction * float64(n)) }
+	return tally{of(t.Values), of(t.ValueBytes), of(t.Deletes), of(t.DeleteBytes)}
+}
+
+// talliesOf returns what a table holds. Tables never change, so each one is read once. only says that it has no other state than number.
+func (t *tree) talliesOf(x *table, number uint32, only bool) (tallies, error) {
+	if known := x.tallies.Load(); known != nil {
+		return *known, nil
+	}
+	all, err := t.readTable(x, number, only)
+	if err == nil {
+		x.tallies.Store(&all)
+	} else if pebble.IsCorruptionError(err) && x.file != nil {
+		x.file.Distrust()
+	}
+	return all, err
+}
+
+// seqNumBytes is what Pebble adds to each key in the sizes that it records.
+const seqNumBytes = 8
+
+// readTable returns what a table holds. Pebble records the totals of every table, and they are enough if
+// the table has a single state. A table with several states is read through: Pebble shows no values to
+// property collectors, so sizes cannot be recorded by state while the table is written.
+func (t *tree) readTable(x *table, number uint32, only bool) (out tallies, err error) {
+	f := x.open(t.fs.life)
+	f.sequential = !only
+	readable, err := sstable.NewSimpleReadable(f)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	r, err := sstable.NewReader(context.Background(), readable, t.readerOptions)
+	if err != nil {
+		return nil, errors.Join(err, readable.Close())
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	if !only {
+		return walkTable(r)
+	}
+	p, err := r.ReadPropertiesBlock(context.Background(), nil)
+	if err != nil {
+		return nil, err
+	}
+	return tallies{number: {
+		Values:      int64(p.NumEntries - p.NumDeletions),
+		ValueBytes:  int64(p.RawKeySize - seqNumBytes*p.NumEntries - p.RawPointTombstoneKeySize + p.RawValueSize),
+		Deletes:     int64(p.NumDeletions),
+		DeleteBytes: int64(p.RawPointTombstoneKeySize),
+	}}, nil
+}
+
+// walkTable counts the entries of a table one by one.
+func walkTable(r *sstable.Reader) (tallies, error) {
+	it, err := r.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return nil, err
+	}
+	out := tallies{}
+	for kv := it.First(); kv != nil; kv = it.Next() {
+		state, _, _, ok := splitKey(kv.K.UserKey)
+		if !ok {
+			return nil, errors.Join(errValue, it.Close())
+		}
+		one := tally{Values: 1, ValueBytes: int64(len(kv.K.UserKey) + kv.V.Len())}
+		if kv.Kind() == pebble.InternalKeyKindDelete {
+			one = tally{Deletes: 1, DeleteBytes: int64(len(kv.K.UserKey))}
+		}
+		out[state] = out[state].plus(one)
+	}
+	return out, it.Close()
+}

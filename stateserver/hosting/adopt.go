@@ -1,0 +1,65 @@
+package hosting
+
+import (
+	"context"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/keyedstate"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore"
+	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/snapshots"
+)
+
+// adopt lets a state open the files of the job that its own job continues (rule F8). It returns the wanted states that must be copied instead.
+func (m *States) adopt(ctx context.Context, sub *subject, st backend.State, r *snapshots.Reader, wanted []snapshots.Wanted) ([]snapshots.Wanted, error) {
+	adopter, ok := st.(backend.Adopter)
+	if !ok || sub.origin == nil || sub.origin.DirectoryID != sub.view.DirectoryID {
+		return wanted, nil
+	}
+	var donors []backend.Donor
+	for _, v := range sub.origin.Vertices {
+		numbers := map[uint32]uint32{}
+		wanted = slices.DeleteFunc(wanted, func(w snapshots.Wanted) bool {
+			was, same := unchanged(v, r, w, &sub.space)
+			if same {
+				numbers[was] = w.Number
+			}
+			return same
+		})
+		for _, old := range v.Subtasks {
+			if len(numbers) == 0 || old.Start >= sub.space.End || old.End <= sub.space.Start {
+				continue
+			}
+			if handles := handlesIn(sub.origin, old.ID); len(handles) > 0 {
+				donors = append(donors, backend.Donor{Handles: handles, States: numbers})
+			}
+		}
+	}
+	for _, w := range wanted {
+		if r.State(w.OperatorUID, w.StateName) != nil {
+			m.log.Info("a state is rebuilt, because its type, TTL or partitioning has changed", "job", sub.view.JobID, "operator", w.OperatorUID, "state", w.StateName)
+		}
+	}
+	files, err := m.filesOf(ctx, sub)
+	if err != nil {
+		return nil, err
+	}
+	return wanted, adopter.Adopt(ctx, files, donors)
+}
+
+// unchanged returns the number of a wanted state in an old vertex, if that vertex stored it exactly as the new subtask does. Even the length of a
+// TTL counts, because operations that wait to be merged depend on it.
+func unchanged(v coordinator.SnapshotVertex, r *snapshots.Reader, w snapshots.Wanted, space *keyedstate.SpaceConfig) (number uint32, ok bool) {
+	i := slices.IndexFunc(v.StateIDs, func(id *holdfastv1.StateId) bool {
+		return id.OperatorUid == w.OperatorUID && id.StateName == w.StateName
+	})
+	declared := r.State(w.OperatorUID, w.StateName)
+	if i < 0 || declared == nil || w.As == nil || len(v.Spaces) == 0 {
+		return 0, false
+	}
+	old, was, is := raftstore.SpaceConfig(v.Spaces[0]), raftstore.KeyedState(0, declared, 0), raftstore.KeyedState(0, w.As, 0)
+	return v.StateIDs[i].Id, old.NumGroups == space.NumGroups && old.CoPartitioned == space.CoPartitioned &&
+		was.Kind == is.Kind && was.Type == is.Type && was.TTLMs == is.TTLMs && snapshots.NewEvolution(declared, w.As, 0, 0) == nil
+}
