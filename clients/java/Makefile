@@ -31,7 +31,7 @@ test: build
 	java $(QUICK) -cp $(OUT)/classes:$(OUT)/test-classes:$(JARS) org.junit.platform.console.ConsoleLauncher execute \
 	  --disable-banner --disable-ansi-colors --fail-if-no-tests $(TEST_ARGS)
 
-# The example is left as its authors wrote it.
+# CheckpointExample is left as its authors wrote it.
 lint: build $(OUT)/lint-classpath
 	java $(QUICK) -cp $$(cat $(OUT)/lint-classpath) com.puppycrawl.tools.checkstyle.Main -c checkstyle.xml src/main/java src/test/java \
 	  $$(find ../../integration/nexmark/java -name '*.java')

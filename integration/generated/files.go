@@ -5,19 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
 )
 
-// fileLanguages are the languages whose interpreters can use files. The others run such a case with Kafka.
-var fileLanguages = []string{"go", "python", "typescript"}
-
 // prepareFiles lets a job with Files write to a directory. A case of one round also gets its input as files, one for each partition.
 // Other cases need the watermarks of Kafka's partitions.
 func (x *run) prepareFiles() error {
-	if !x.Job.Files || !slices.Contains(fileLanguages, x.language) {
+	if !x.Job.Files {
 		return nil
 	}
 	x.request.Directory, x.request.ReadsFiles = filepath.Join(x.cluster.FilesDir(), x.request.Name), len(x.Rounds) == 1

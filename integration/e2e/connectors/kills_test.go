@@ -24,6 +24,7 @@ var jobs = []job{
 	{"Python", revenue, func(t *testing.T) harness.Command {
 		return python(t, filepath.Join(harness.ModuleRoot(t), "clients", "python", "examples", "shop", "job.py"))
 	}},
+	{"Java", numbered, func(t *testing.T) harness.Command { return java(t, "io.holdfast.conformance.NumberedOrders") }},
 	{"TypeScript", numbered, func(t *testing.T) harness.Command { return typescript(t, "numbered") }},
 	{"Go", numbered, func(t *testing.T) harness.Command {
 		return harness.Command{Path: harness.Binary(t, harness.ConnectorsOperator)}

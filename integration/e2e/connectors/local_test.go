@@ -17,10 +17,15 @@ import (
 
 // The README's first job is killed together with its node. The same command finishes it, and a third run writes nothing more.
 func TestRunLocal_ContinuesAfterAKill(t *testing.T) {
+	continuesAfterAKill(t, python(t, filepath.Join(harness.ModuleRoot(t), "clients", "python", "examples", "first_job", "job.py")))
+}
+
+func TestRunLocal_Java(t *testing.T) { continuesAfterAKill(t, java(t, "FirstJob")) }
+
+func continuesAfterAKill(t *testing.T, job harness.Command) {
 	dir, holdfast := t.TempDir(), harness.Binary(t, "holdfast")
 	orders := "customer,amount,at\n" + strings.Repeat("ada,0.01,2026-03-02T09:15:00Z\ngrace,0.02,2026-03-03T10:02:00Z\n", 200_000)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "orders.csv"), []byte(orders), 0o644))
-	job := python(t, filepath.Join(harness.ModuleRoot(t), "clients", "python", "examples", "first_job", "job.py"))
 	args := append([]string{"run", "--local", "--", job.Path}, job.Args...)
 	env := append(job.Env, "HOLDFASTD="+harness.Binary(t, "holdfastd"), "HOME="+t.TempDir(), "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=100 ms")
 	glob := func(pattern string) []string { names, _ := filepath.Glob(filepath.Join(dir, pattern)); return names }

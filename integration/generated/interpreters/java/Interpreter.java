@@ -1,6 +1,7 @@
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.holdfast.*;
+import io.holdfast.connectors.*;
 import io.holdfast.kafka.*;
 import io.holdfast.time.WatermarkStrategy;
 import java.io.*;
@@ -18,7 +19,10 @@ public final class Interpreter {
 
     public record Step(@com.fasterxml.jackson.annotation.JsonProperty("do") String action, String source, String value, long time) {}
 
-    public record Request(String name, Job job, String brokers, Map<String, List<Long>> ends, List<Step> steps) {}
+    public record Request(String name, Job job, String brokers, Map<String, List<Long>> ends, List<Step> steps, String directory,
+            boolean readsFiles) {}
+
+    public record Row(String value) {}
 
     private static final ObjectMapper JSON = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
@@ -40,6 +44,11 @@ public final class Interpreter {
     }
 
     private static SingleOutputStreamOperator<Item> source(StreamExecutionEnvironment env, Request request, Node node) {
+        if (request.readsFiles) {
+            FileSource<Row> files = FileSource.of(request.directory + "/" + node.id + "-*.jsonl", Formats.json(), Row.class);
+            return env.fromSource(files.setEventTime("at"), WatermarkStrategy.noWatermarks(), node.id).uid(node.id)
+                    .flatMap((row, out) -> node.decode(row.value, out));
+        }
         String topic = request.name + "-" + node.id;
         Map<TopicPartition, Long> ends = new HashMap<>();
         request.ends.get(node.id).forEach(end -> ends.put(new TopicPartition(topic, ends.size()), end));
@@ -65,7 +74,9 @@ public final class Interpreter {
             env.onRecordError(action(request, request.job.policy));
         }
         new Builder(node -> source(env, request, node), (node, stream) -> stream.onRecordError(action(request, node.policy)))
-                .build(request.job.nodes).sinkTo(sink(request, "out")).uid("out");
+                .build(request.job.nodes)
+                .sinkTo(request.directory == null ? sink(request, "out") : FileSink.of(request.directory + "/out", Formats.text()))
+                .uid("out");
         env.execute(request.name);
     }
 

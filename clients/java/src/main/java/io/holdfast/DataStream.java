@@ -1,11 +1,15 @@
 package io.holdfast;
 
+import io.holdfast.connectors.CommittedSink;
+import io.holdfast.connectors.RowSink;
 import io.holdfast.functions.*;
 import io.holdfast.kafka.JsonSerializationSchema;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.kafka.KafkaSink;
+import io.holdfast.kafka.ProducerRecord;
 import io.holdfast.runtime.Node;
 import io.holdfast.runtime.Printer;
+import io.holdfast.runtime.RowEncoder;
 import io.holdfast.runtime.SchemaContext;
 import io.holdfast.simple.v1.*;
 import io.holdfast.state.MapStateDescriptor;
@@ -204,13 +208,18 @@ public class DataStream<T> {
     public DataStreamSink<T> sinkTo(Sink<T> sink) {
         if (sink instanceof KafkaSink<T> kafka) {
             return sinkTo(kafka);
+        } else if (sink instanceof RowSink<T> rows) {
+            Node encoder = this.<RowEncoder, ProducerRecord<byte[], byte[]>>transform(new RowEncoder(rows.toProto()),
+                    RowEncoder::encode).node;
+            encoder.onlyReads = true;
+            return sinkAfter(encoder, Step.newBuilder().setConnectorSink(rows.toProto()));
         } else if (sink instanceof PrintSink<T> lines) {
             return print(lines.name(), lines.stdErr());
         } else if (sink instanceof DiscardingSink<T> nowhere) {
             return filter(any -> false).addSink(nowhere);
         }
-        throw new IllegalArgumentException("expected a KafkaSink, a PrintSink or a DiscardingSink, and found " + sink
-                + ": write a SinkFunction, and give it to addSink");
+        throw new IllegalArgumentException("expected a KafkaSink, FileSink, PostgresSink, PrintSink or DiscardingSink, and found " + sink
+                + ": give a function of your own to sinkCommitted or addSink");
     }
 
     /** Writes the values to Kafka. */
@@ -222,15 +231,33 @@ public class DataStream<T> {
                 out.collect(record);
             }
         });
-        records.node.follows = edges.get(0).from();
         records.node.onlyReads = sink.getRecordSerializer() instanceof KafkaRecordSerializationSchema.Builder<T> built
                 && built.keys() == null && built.values() instanceof JsonSerializationSchema<?>;
         records.node.opener = (f, stage) ->
                 ((KafkaRecordSerializationSchema<?>) f).open(new SchemaContext(stage.modes()), stage.sinkContext());
-        Node step = env.graph.add(new Node(List.of(new Node.Argument(records.edges, null, null))));
-        step.step.setKafkaSink(sink.toProto());
-        step.follows = records.node;
-        return new DataStreamSink<>(step, records.node);
+        return sinkAfter(records.node, Step.newBuilder().setKafkaSink(sink.toProto()));
+    }
+
+    /**
+     * Gives the values to a function in batches, once their checkpoint has completed. One process of the job gets all batches, in order.
+     * A target that recognizes the id of a batch gets each value exactly once.
+     */
+    public DataStreamSink<T> sinkCommitted(CommittedSink<T> function) {
+        Node step = env.graph.add(new Node(List.of(new Node.Argument(unkeyed(), type, null))));
+        step.step.setConnectorSink(ConnectorSink.newBuilder().setConnector("program"));
+        step.committed = Objects.requireNonNull(function, "the function is null");
+        step.follows = edges.get(0).from();
+        return new DataStreamSink<>(step, step);
+    }
+
+    /** Adds a sink of the nodes after the function that turns this stream into its records. */
+    private DataStreamSink<T> sinkAfter(Node encoder, Step.Builder sink) {
+        encoder.follows = edges.get(0).from();
+        Node step = env.graph.add(new Node(List.of(
+                new Node.Argument(List.of(new Node.Edge(encoder, null, Node.Routing.FORWARD)), null, null))));
+        step.step.mergeFrom(sink.build());
+        step.follows = encoder;
+        return new DataStreamSink<>(step, encoder);
     }
 
     <F, R> SingleOutputStreamOperator<R> transform(F function, Node.Logic<F, T, R> logic) {

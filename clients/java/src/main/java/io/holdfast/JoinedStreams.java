@@ -1,10 +1,14 @@
 package io.holdfast;
 
+import io.holdfast.connectors.Change;
 import io.holdfast.functions.*;
+import io.holdfast.runtime.ChangeRows;
 import io.holdfast.runtime.Node;
+import io.holdfast.runtime.Rows;
 import io.holdfast.simple.v1.Join;
 import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.time.WindowAssigner;
+import io.holdfast.types.Types;
 import java.time.Duration;
 import java.util.List;
 
@@ -13,12 +17,21 @@ public final class JoinedStreams<A, B> {
     private final Join.Builder join = Join.newBuilder();
     private DataStream<A> left;
     private DataStream<B> right;
-    private MapFunction<B, B> row;
+    /** Null unless the right values are the rows of these changes. */
+    private DataStream<Change<B>> changes;
+    private FilterFunction<B> deletes;
 
     JoinedStreams(DataStream<A> left, DataStream<B> right, JoinKind kind) {
         this.left = left;
         this.right = right;
         join.setKind(kind);
+    }
+
+    static <A, B> JoinedStreams<A, B> ofChanges(DataStream<A> left, DataStream<Change<B>> changes, Class<B> rowType, JoinKind kind) {
+        JoinedStreams<A, B> joined = new JoinedStreams<>(left, new DataStream<>(left.env, changes.edges, Rows.<B>of(rowType)), kind);
+        joined.changes = changes;
+        joined.join.setMergesRows(true);
+        return joined;
     }
 
     /** The key of the left stream. */
@@ -30,6 +43,7 @@ public final class JoinedStreams<A, B> {
     /** The key of the right stream. */
     public <K> JoinedStreams<A, B> equalTo(KeySelector<B, K> selector) {
         right = right.keyBy(selector);
+        changes = changes == null ? null : changes.keyBy(change -> selector.getKey(change.row()), KeyedStream.keyTypeOf(selector));
         return this;
     }
 
@@ -68,7 +82,7 @@ public final class JoinedStreams<A, B> {
 
     /** Makes a row of the table delete its key if the function returns true for it. */
     public JoinedStreams<A, B> deleteWhere(FilterFunction<B> deletes) {
-        row = value -> deletes.filter(value) ? null : value;
+        this.deletes = deletes;
         return this;
     }
 
@@ -86,9 +100,21 @@ public final class JoinedStreams<A, B> {
         if (!(left instanceof KeyedStream<?, ?> keyed)) {
             throw new IllegalStateException("a join needs keys: call where and equalTo");
         }
-        keyed.checkKeysOf(right);
-        Node step = left.env.graph.add(new Node(List.of(left.argument(), new Node.Argument(right.edges, right.type, row))));
-        step.step.setJoin(join.setLeftType(left.type.name()).setRightType(right.type.name()).build());
+        keyed.checkKeysOf(changes != null ? changes : right);
+        Node step = left.env.graph.add(new Node(List.of(left.argument(), rightArgument())));
+        step.step.setJoin(join.setLeftType(left.type.name()).setRightType(changes != null ? "json" : right.type.name()).build());
         return left.env.behind(step, left.type, function, logic);
+    }
+
+    /** Returns the right input, in which null stands for a delete. */
+    private Node.Argument rightArgument() {
+        FilterFunction<B> deleted = deletes; // the functions below are copied, and must not capture this builder
+        if (changes == null) {
+            MapFunction<B, B> row = value -> deleted.filter(value) ? null : value;
+            return new Node.Argument(right.edges, right.type, deleted == null ? null : row);
+        }
+        MapFunction<Change<B>, byte[]> row =
+                change -> deleted != null && change.after() != null && deleted.filter(change.after()) ? null : ChangeRows.after(change);
+        return new Node.Argument(changes.edges, Types.BYTES, row);
     }
 }

@@ -1,7 +1,9 @@
 package io.holdfast;
 
+import io.holdfast.connectors.Change;
 import io.holdfast.functions.*;
 import io.holdfast.runtime.Batch;
+import io.holdfast.runtime.ChangeRows;
 import io.holdfast.runtime.Node;
 import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.simple.v1.Partitioning;
@@ -18,10 +20,12 @@ import java.util.Arrays;
 /** A stream whose values have keys. The next function may have keyed state and timers. */
 public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<T> {
     final TypeInformation<K> keyType;
+    private final TypeInformation<K> declaredKeyType;
 
     KeyedStream(DataStream<T> of, Partitioning partitioning, KeySelector<T, K> selector, TypeInformation<K> keyType) {
         super(of.env, of.routed(new Node.Routing(partitioning, selector, asKey(keyType, of.env), null)), of.type);
         this.keyType = asKey(keyType, of.env);
+        declaredKeyType = keyType;
     }
 
     static <K> TypeInformation<K> asKey(TypeInformation<K> type, StreamExecutionEnvironment env) {
@@ -84,6 +88,23 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     /** Begins a join of each value with the row that its key had at the value's time. */
     public <B> JoinedStreams<T, B> joinTableAsOf(KeyedStream<B, K> rows) {
         return new JoinedStreams<>(this, rows, JoinKind.JOIN_KIND_TABLE_AS_OF);
+    }
+
+    /**
+     * Begins a join of each value with the newest row of a table that the changes maintain. Unless the changes are keyed, their primary
+     * key is read as the key of this stream: one column as a number or a text, several as a record.
+     */
+    public <B> JoinedStreams<T, B> joinTable(DataStream<Change<B>> changes, Class<B> rowType) {
+        return JoinedStreams.ofChanges(this, keyed(changes), rowType, JoinKind.JOIN_KIND_TABLE);
+    }
+
+    /** As {@link #joinTable(DataStream, Class)}, with the row that the key had at the value's time. */
+    public <B> JoinedStreams<T, B> joinTableAsOf(DataStream<Change<B>> changes, Class<B> rowType) {
+        return JoinedStreams.ofChanges(this, keyed(changes), rowType, JoinKind.JOIN_KIND_TABLE_AS_OF);
+    }
+
+    private <B> DataStream<Change<B>> keyed(DataStream<Change<B>> changes) {
+        return changes instanceof KeyedStream<?, ?> ? changes : changes.keyBy(ChangeRows.keyAs(declaredKeyType), declaredKeyType);
     }
 
     /** The declared result of a selector. A lambda tells its class by its serialized form, but no type arguments. */

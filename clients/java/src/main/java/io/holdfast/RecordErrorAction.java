@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.connectors.RowSink;
 import io.holdfast.kafka.KafkaSink;
 import io.holdfast.runtime.Durations;
 import io.holdfast.runtime.Policy;
@@ -40,6 +41,11 @@ public final class RecordErrorAction {
     /** Skips the record, and writes it to this sink, which needs no serializer. */
     public static RecordErrorAction deadLetter(KafkaSink<?> sink) {
         return of(RecordErrors.newBuilder().setAction("dead-letter").setDeadLetters(sink.toProto()));
+    }
+
+    /** Skips the record, and writes a row that describes it to this sink, which is usually a FileSink of JSON. */
+    public static RecordErrorAction deadLetter(RowSink<?> sink) {
+        return of(RecordErrors.newBuilder().setAction("dead-letter").setDeadLetterRows(sink.toProto()));
     }
 
     /**

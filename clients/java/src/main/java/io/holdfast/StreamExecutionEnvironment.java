@@ -1,9 +1,14 @@
 package io.holdfast;
 
 import com.google.protobuf.ByteString;
+import io.holdfast.connectors.CursorSource;
+import io.holdfast.connectors.FileSource;
+import io.holdfast.functions.CheckpointedFunction;
 import io.holdfast.functions.Configuration;
 import io.holdfast.functions.ExecutionConfig;
+import io.holdfast.functions.ParallelSourceFunction;
 import io.holdfast.functions.Source;
+import io.holdfast.functions.SourceFunction;
 import io.holdfast.kafka.*;
 import io.holdfast.kafka.KafkaSink;
 import io.holdfast.kafka.KafkaSource;
@@ -124,7 +129,11 @@ public final class StreamExecutionEnvironment {
     public StreamExecutionEnvironment onRecordError(RecordErrorAction action) {
         RecordErrors how = action.policy.declared();
         policy = action.policy;
-        if (how.hasDeadLetters()) {
+        plan.clearDeadLetterRows();
+        if (how.hasDeadLetterRows()) {
+            plan.clearDeadLetters().setDeadLetterRows(how.getDeadLetterRows());
+            return this;
+        } else if (how.hasDeadLetters()) {
             plan.setDeadLetters(how.getDeadLetters());
             return this;
         } else if (!how.getDeadLetterTopic().isEmpty()) {
@@ -159,13 +168,39 @@ public final class StreamExecutionEnvironment {
         return fromSource(source, WatermarkStrategy.noWatermarks(), "");
     }
 
-    /** As {@link #fromSource(KafkaSource, WatermarkStrategy, String)}, for a source that is declared as in Flink. */
+    /** Returns the values of a source in the form of Flink 1. */
+    public <T> SingleOutputStreamOperator<T> addSource(SourceFunction<T> function) {
+        return addSource(function, "");
+    }
+
+    /** As {@link #addSource(SourceFunction)}, with a name for display. */
+    public <T> SingleOutputStreamOperator<T> addSource(SourceFunction<T> function, String name) {
+        return addSource(function, TypeInformation.<T>ofType(Object.class)).name(name);
+    }
+
+    /** As {@link #addSource(SourceFunction)}, with the type of the values. */
+    public <T> SingleOutputStreamOperator<T> addSource(SourceFunction<T> function, TypeInformation<T> type) {
+        SingleOutputStreamOperator<T> values = behind(graph.source(function, type, 0), type);
+        return function instanceof ParallelSourceFunction<?> ? values : values.setParallelism(1);
+    }
+
+    /** As {@link #fromSource(KafkaSource, WatermarkStrategy, String)}, for any of the sources that {@link Source} names. */
     @SuppressWarnings("unchecked")
     public <T> SingleOutputStreamOperator<T> fromSource(Source<T, ?, ?> source, WatermarkStrategy<T> time, String name) {
-        if (!(source instanceof KafkaSource<?> kafka)) {
-            throw new IllegalArgumentException("expected a KafkaSource, the only source that the nodes can read, and found " + source);
+        if (source instanceof KafkaSource<?> kafka) {
+            return fromSource((KafkaSource<T>) kafka, time, name);
+        } else if (source instanceof FileSource<?> files) {
+            Node step = graph.add(new Node(List.of()));
+            step.step.setName(name).setConnectorSource(files.toProto());
+            return deserialized(step, ((FileSource<T>) files).getDeserializer()).timed(time, step);
+        } else if (source instanceof CursorSource<?> own) {
+            if (own instanceof CheckpointedFunction) {
+                throw new IllegalArgumentException("a CursorSource cannot be a CheckpointedFunction: keep its state in its cursors");
+            }
+            Node step = graph.source(own, own.getProducedType(), Durations.atLeast(0, "the discovery interval", own.discoveryInterval()));
+            return behind(step, (TypeInformation<T>) own.getProducedType()).name(name).timed(time, step);
         }
-        return fromSource((KafkaSource<T>) kafka, time, name);
+        throw new IllegalArgumentException("expected a KafkaSource, a FileSource or a CursorSource, and found " + source);
     }
 
     /**
@@ -182,15 +217,7 @@ public final class StreamExecutionEnvironment {
             values = behind(step, Types.STRING, Void.class, (f, text, out) -> out.collect((T) (text == null ? "" : text)));
             values.returns((TypeInformation<T>) Types.STRING);
         } else if (source.getDeserializer() instanceof DeserializationSchema<?> schema) {
-            values = behind(step, Types.BYTES, (DeserializationSchema<T>) schema, (f, bytes, out) -> {
-                T value = f.deserialize(bytes);
-                if (value != null) {
-                    out.collect(value);
-                }
-            });
-            values.returns((TypeInformation<T>) schema.getProducedType());
-            values.node.opener = (f, stage) -> ((DeserializationSchema<?>) f).open(new SchemaContext(stage.modes()));
-            values.node.handsOver = schema instanceof JsonDeserializationSchema<?>;
+            values = deserialized(step, (DeserializationSchema<T>) schema);
         } else {
             KafkaRecordDeserializationSchema<T> schema = (KafkaRecordDeserializationSchema<T>) source.getDeserializer();
             values = behind(step, Types.BYTES, schema, (f, bytes, out) -> f.deserialize(out.batch().consumerRecord(bytes), out));
@@ -198,6 +225,18 @@ public final class StreamExecutionEnvironment {
             values.node.opener = (f, stage) -> ((KafkaRecordDeserializationSchema<?>) f).open(new SchemaContext(stage.modes()));
         }
         return values.timed(time, step);
+    }
+
+    private <T> SingleOutputStreamOperator<T> deserialized(Node source, DeserializationSchema<T> schema) {
+        SingleOutputStreamOperator<T> values = behind(source, Types.BYTES, schema, (f, bytes, out) -> {
+            T value = f.deserialize(bytes);
+            if (value != null) {
+                out.collect(value);
+            }
+        });
+        values.node.opener = (f, stage) -> ((DeserializationSchema<?>) f).open(new SchemaContext(stage.modes()));
+        values.node.handsOver = schema instanceof JsonDeserializationSchema<?> || schema instanceof RowDeserializationSchema<?>;
+        return values.returns(schema.getProducedType());
     }
 
     /** A bounded stream of these values, for examples and tests. */
@@ -299,11 +338,14 @@ public final class StreamExecutionEnvironment {
         return values.returns(type);
     }
 
-    /** Returns the graph, with the policy of the job. */
+    /** Returns the graph, with the policy and the parallelism of the job. */
     Graph finished() {
         String action = plan.getSettingsOrDefault("execution.record-errors.action", "fail");
-        boolean current = policy != null && (plan.hasDeadLetters() || policy.declared().getAction().equals(action));
+        boolean current = policy != null
+                && (plan.hasDeadLetters() || plan.hasDeadLetterRows() || policy.declared().getAction().equals(action));
         graph.policy = current ? policy : new Policy(RecordErrors.newBuilder().setAction(action).build(), List.of());
+        String parallelism = plan.getSettingsOrDefault("parallelism.default", "").strip();
+        graph.parallelism = parallelism.matches("[1-9]\\d{0,8}") ? Integer.parseInt(parallelism) : 1; // the nodes report a wrong one
         return graph;
     }
 

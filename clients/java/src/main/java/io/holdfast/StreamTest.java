@@ -40,7 +40,7 @@ public final class StreamTest implements AutoCloseable {
     private final StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
     private LocalRunner runner;
 
-    /** The environment of the job. The values of its {@code fromData} come first; Kafka sources and sinks do nothing. */
+    /** The environment of the job. The values of its {@code fromData} come first. Kafka sources and the sinks of the nodes do nothing. */
     public StreamExecutionEnvironment env() {
         return env;
     }

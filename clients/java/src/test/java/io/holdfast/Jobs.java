@@ -2,6 +2,7 @@ package io.holdfast;
 
 import static org.junit.jupiter.api.Assertions.*;
 
+import io.holdfast.connectors.Change;
 import io.holdfast.functions.*;
 import io.holdfast.state.*;
 import io.holdfast.time.*;
@@ -11,6 +12,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.*;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -420,5 +423,19 @@ abstract class Jobs {
             mean.add(event);
             return event.key + " " + before + " " + list.get() + " " + map.entries() + " " + sum.get() + " " + mean.get();
         }
+    }
+
+    @Test
+    void asynchronousCallsFollowKeyByAndAJoinWithChanges() throws Exception {
+        Map<String, Object> key = Map.of("x", 1, "y", 2);
+        DataStream<Change<Score>> table = env.fromData(new Change<>(Change.Op.CREATE, key, null, Score.of("ann", 1), null, null),
+                new Change<>(Change.Op.UPDATE, key, null, Score.of(null, 2), null, Set.of("player")));
+        DataStream<Cell> cells = AsyncDataStream.orderedWait(env.fromData(1, 2).keyBy(n -> n),
+                AsyncFunction.of(n -> CompletableFuture.supplyAsync(() -> new Cell(n, 2))), 1, TimeUnit.MINUTES);
+        DataStream<String> scores = cells.keyBy(cell -> cell).joinTable(table, Score.class).apply((cell, s) -> s.player + s.points);
+        List<Tuple2<String, Integer>> lengths = test.output(AsyncDataStream.unorderedWait(scores,
+                AsyncFunction.cached(text -> text, text -> CompletableFuture.supplyAsync(text::length), TEN), 1, TimeUnit.MINUTES));
+        run();
+        has(lengths, "(ann2.0,6)");
     }
 }

@@ -15,9 +15,18 @@ class PagesTest {
     private static final Pattern EXAMPLE = Pattern.compile("(?ms)^```java\n(.*?)^```");
     private static final String PRELUDE = """
             import io.holdfast.*; import io.holdfast.functions.*; import io.holdfast.state.*; import io.holdfast.time.*;
-            import java.sql.SQLException; import java.time.Duration;
+            import java.sql.SQLException; import java.time.Duration; import java.util.List; import java.util.concurrent.*;
+            import io.holdfast.connectors.*; import io.holdfast.kafka.*; import io.holdfast.types.*;
+            record User(long id, String name) {}
+            record Total() {}
+            record Alert() {}
+            record Ticket() {}
+            record Listing(List<Ticket> tickets, String token) {}
+            interface Helpdesk { Listing list(String cursor, int limit); }
+            interface Pager { void post(String idempotencyKey, List<Alert> alerts); }
+            interface Crm { CompletableFuture<User> find(long id); }
             record Event(long at) {}
-            record Order(String number, String item, long count) {}
+            record Order(String number, String item, long count, long customer) {}
             record Payment(String number) {}
             class Examples {
             """;
@@ -25,7 +34,8 @@ class PagesTest {
     @Test
     void examplesCompile(@TempDir Path dir) throws Exception {
         StringBuilder source = new StringBuilder(PRELUDE);
-        for (String page : List.of("state.md", "time.md", "failed-records.md")) {
+        for (String page : List.of("state.md", "time.md", "failed-records.md", "files.md", "formats.md", "postgres.md",
+                "own-connectors.md")) {
             List<String> examples = EXAMPLE.matcher(Files.readString(Path.of("../../docs", page))).results().map(m -> m.group(1)).toList();
             assertFalse(examples.isEmpty(), page + " has no Java example");
             examples.forEach(source::append);

@@ -1,7 +1,7 @@
 package io.holdfast.functions;
 
 /**
- * The type of a source, for parameters and variables as in Flink: {@code Source<T, ?, ?>}. The nodes read sources, so
- * {@link io.holdfast.kafka.KafkaSource} is the only one, and a program cannot implement another.
+ * The type of a source, for parameters and variables as in Flink: {@code Source<T, ?, ?>}. It is a
+ * {@link io.holdfast.kafka.KafkaSource}, a {@link io.holdfast.connectors.FileSource} or a {@link io.holdfast.connectors.CursorSource}.
  */
 public interface Source<T, S, C> {}

@@ -1,5 +1,6 @@
 package io.holdfast.kafka;
 
+import io.holdfast.connectors.Format;
 import io.holdfast.functions.Sink;
 import io.holdfast.runtime.Modes;
 import java.util.*;
@@ -31,6 +32,17 @@ public final class KafkaSink<T> implements Sink<T> {
     public KafkaSink<T> setRecordSerializer(KafkaRecordSerializationSchema<T> schema) {
         settings.setSchema(schema);
         return schema instanceof KafkaRecordSerializationSchema.Builder<T> built ? setTopics(built.topic()) : this;
+    }
+
+    /**
+     * Has the nodes encode each value, as a row, in this format. For keys or headers, also set a record serializer that writes the values
+     * with a {@link RowSerializationSchema}.
+     */
+    public KafkaSink<T> setFormat(Format format) {
+        settings.change().putAllProperties(format.properties());
+        SerializationSchema<T> rows = new RowSerializationSchema<>();
+        return settings.now().schema() != null ? this
+                : setRecordSerializer((value, context, time) -> new ProducerRecord<>(null, rows.serialize(value)));
     }
 
     public KafkaSink<T> setDeliveryGuarantee(DeliveryGuarantee guarantee) {

@@ -1,8 +1,13 @@
 package io.holdfast.kafka;
 
+import io.holdfast.connectors.Format;
 import io.holdfast.functions.Function;
 import io.holdfast.functions.Source;
+import io.holdfast.runtime.ChangeRows;
 import io.holdfast.runtime.Modes;
+import io.holdfast.runtime.RowColumns;
+import io.holdfast.types.TypeHint;
+import java.lang.reflect.Type;
 import java.util.*;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -85,6 +90,31 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
     public KafkaSource<T> setDeserializer(KafkaRecordDeserializationSchema<T> schema) {
         settings.setSchema(schema);
         return this;
+    }
+
+    /** Has the nodes decode each message into a row, and reads the rows as a record or a POJO. It replaces the deserializer. */
+    public KafkaSource<T> setFormat(Format format, Class<T> type) {
+        return setFormat(format, new RowDeserializationSchema<>(type));
+    }
+
+    /** As {@link #setFormat(Format, Class)}, for a generic type such as {@code Change<User>}. */
+    public KafkaSource<T> setFormat(Format format, TypeHint<T> type) {
+        return setFormat(format, new RowDeserializationSchema<>(type));
+    }
+
+    private KafkaSource<T> setFormat(Format format, RowDeserializationSchema<T> rows) {
+        Type type = rows.getRowType();
+        if (format.name().startsWith("debezium") && !ChangeRows.isChange(type) && !RowColumns.declaration(type).isEmpty()) {
+            throw new IllegalArgumentException("Debezium's events are changes: read them with new TypeHint<Change<" + type.getTypeName()
+                    + ">>() {}");
+        }
+        settings.change().putAllProperties(format.properties());
+        return setValueOnlyDeserializer(rows);
+    }
+
+    /** Names the column with the timestamp of each record, for a source with a format: an instant, or ms since 1970. */
+    public KafkaSource<T> setEventTime(String column) {
+        return setProperty("event-time", column);
     }
 
     /** Returns the source, once it is complete. */

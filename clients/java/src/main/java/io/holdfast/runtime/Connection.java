@@ -1,6 +1,7 @@
 package io.holdfast.runtime;
 
 import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.*;
@@ -13,7 +14,7 @@ import java.util.concurrent.*;
 final class Connection extends ClientCall.Listener<RunResponse> {
     private record Instance(Task task, ExecutorService thread) {}
 
-    private record Marshaller<T extends com.google.protobuf.MessageLite>(Parser<T> parser) implements MethodDescriptor.Marshaller<T> {
+    private record Marshaller<T extends MessageLite>(Parser<T> parser) implements MethodDescriptor.Marshaller<T> {
         @Override
         public InputStream stream(T message) {
             return new ByteArrayInputStream(message.toByteArray());
@@ -36,9 +37,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         }
     }
 
-    private static final MethodDescriptor<RunRequest, RunResponse> RUN = MethodDescriptor
-            .newBuilder(new Marshaller<>(RunRequest.parser()), new Marshaller<>(RunResponse.parser()))
-            .setType(MethodDescriptor.MethodType.BIDI_STREAMING).setFullMethodName("holdfast.simple.v1.SimpleService/Run").build();
+    private static final MethodDescriptor<RunRequest, RunResponse> RUN = method("SimpleService/Run", RunRequest.parser(), RunResponse.parser());
     private static final Set<Status.Code> REFUSALS =
             Set.of(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
     private static final int CLOSE_SECONDS = 5;
@@ -47,14 +46,19 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     volatile String broken = "the node is silent";
     volatile boolean greeted;
     private final Session session;
+    private final Channel channel;
+    private final String address;
     private final ClientCall<RunRequest, RunResponse> call;
     private final CompletableFuture<End> end = new CompletableFuture<>();
     private final Map<Integer, Instance> instances = new HashMap<>();
+    private boolean abandoned;
     private volatile long deadline;
     private volatile long timeoutMs = 10_000;
 
-    Connection(Session session, ManagedChannel channel, Metadata headers, Plan plan) {
+    Connection(Session session, ManagedChannel channel, String address, Metadata headers, Plan plan) {
         this.session = session;
+        this.channel = channel;
+        this.address = address;
         call = channel.newCall(RUN, CallOptions.DEFAULT);
         synchronized (this) {
             call.start(this, headers);
@@ -62,6 +66,12 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             send(RunRequest.newBuilder().setPlan(plan));
             deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
         }
+    }
+
+    /** Describes a method of simple.proto, all of which stream in both directions. */
+    static <Q extends MessageLite, R extends MessageLite> MethodDescriptor<Q, R> method(String name, Parser<Q> sent, Parser<R> received) {
+        return MethodDescriptor.newBuilder(new Marshaller<>(sent), new Marshaller<>(received))
+                .setType(MethodDescriptor.MethodType.BIDI_STREAMING).setFullMethodName("holdfast.simple.v1." + name).build();
     }
 
     /** Waits for the End; null if the stream breaks or falls silent before. Then closes the functions. */
@@ -88,6 +98,8 @@ final class Connection extends ClientCall.Listener<RunResponse> {
 
     private synchronized List<ExecutorService> abandon() {
         end.complete(null);
+        deliverFor("");
+        abandoned = true;
         call.cancel("the program has closed the stream", null);
         for (Instance instance : instances.values()) {
             instance.task.abandoned = true;
@@ -128,6 +140,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 greeted = true;
                 timeoutMs = message.getHeartbeat().getTimeoutMs() > 0 ? message.getHeartbeat().getTimeoutMs() : timeoutMs;
                 session.heard(message.getHeartbeat());
+                deliverFor(message.getHeartbeat().getWorkingFor());
                 send(RunRequest.newBuilder().setHeartbeat(Heartbeat.getDefaultInstance()));
             }
             case LOG -> Session.log(message.getLog());
@@ -157,8 +170,10 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                     .findAny();
             ExecutorService thread = sibling.map(Instance::thread).orElseGet(() -> newThread(c.getOpen()));
             References references = sibling.map(i -> i.task.references).orElseGet(References::new);
-            Task task = new Task(session.graph.head(c.getStep()), c.getOpen(), references, a -> send(RunRequest.newBuilder().setAnswer(a)));
-            instances.put(c.getInstance(), new Instance(task, thread));
+            instances.put(c.getInstance(), new Instance(newTask(c, references), thread));
+        } else if (c.getKind() == CallKind.CALL_KIND_SPLITS) { // it belongs to no instance
+            session.threads("holdfast-splits").newThread(() -> handle(newTask(c, new References()), c)).start();
+            return;
         }
         Instance instance = instances.get(c.getInstance());
         instance.thread.execute(() -> handle(instance.task, c));
@@ -171,12 +186,19 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     }
 
     private ExecutorService newThread(Open open) {
-        return new ThreadPoolExecutor(0, 1, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(), work -> {
-            Thread thread = new Thread(work, "holdfast-subtask-" + open.getSubtaskIndex() + "-attempt-" + open.getAttempt());
-            thread.setContextClassLoader(session.classLoader);
-            thread.setDaemon(true);
-            return thread;
-        });
+        return new ThreadPoolExecutor(0, 1, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(),
+                session.threads("holdfast-subtask-" + open.getSubtaskIndex() + "-attempt-" + open.getAttempt()));
+    }
+
+    private Task newTask(Call first, References references) {
+        return new Task(session.graph.head(first.getStep()), first.getOpen(), references, a -> send(RunRequest.newBuilder().setAnswer(a)));
+    }
+
+    /** Takes the job's committed output from this node, or none if the name is empty. */
+    private synchronized void deliverFor(String job) {
+        if (!abandoned) {
+            session.deliveries.forEach(sink -> sink.follow(job.isEmpty() ? null : new Delivery.Route(channel, address, job)));
+        }
     }
 
     private void handle(Task task, Call c) {

@@ -4,6 +4,7 @@ import io.holdfast.functions.*;
 import io.holdfast.functions.ExecutionConfig;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.simple.v1.Input;
+import io.holdfast.simple.v1.ProgramSource;
 import io.holdfast.simple.v1.Step;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
@@ -18,6 +19,8 @@ public final class Graph {
     public final Timing timing = new Timing(this);
     /** The policy that the program has given the job; null without one. */
     public Policy policy;
+    /** The parallelism that the program has given the job, or else 1. */
+    public int parallelism = 1;
     final ExecutionConfig config;
     /** Null until the graph is compiled. */
     Modes modes;
@@ -55,6 +58,15 @@ public final class Graph {
         return node;
     }
 
+    /** Adds a source whose function is a CursorSource or a SourceFunction. */
+    public Node source(Object function, TypeInformation<?> type, long discoveryIntervalMs) {
+        Node node = add(new Node(List.of()));
+        node.step.setProgramSource(ProgramSource.newBuilder().setDiscoveryIntervalMs(discoveryIntervalMs));
+        node.source = new Node(List.of(new Node.Argument(List.of(), type, null))).calls(function, List.of((f, value, out) -> { }));
+        node.source.graph = this;
+        return node;
+    }
+
     /** Makes the steps. A graph does that once. */
     public List<Step> compile() throws Exception {
         if (nodes.isEmpty()) {
@@ -65,6 +77,8 @@ public final class Graph {
         for (Node node : nodes) {
             if (node.function != null) {
                 declare(node);
+            } else if (node.source != null) {
+                declare(node.source);
             }
             if (canFuse(node)) {
                 fuse(node);
@@ -78,6 +92,10 @@ public final class Graph {
 
     Node head(int step) {
         return heads.get(step);
+    }
+
+    List<Node> committedSinks() {
+        return heads.stream().filter(head -> head.committed != null).toList();
     }
 
     private static void declare(Node node) throws Exception {
@@ -99,7 +117,7 @@ public final class Graph {
         io.holdfast.simple.v1.Function f = node.step.getFunction();
         if (node.function == null || in == null || in.from().function == null || in.routing() != Node.Routing.FORWARD
                 || node.parallelism() != in.from().parallelism() || node.step.getNewChain() || f.getSink() || f.getSnapshots()
-                || !Objects.equals(node.policy, in.from().policy)) {
+                || node.async != null || !Objects.equals(node.policy, in.from().policy)) {
             return false;
         }
         // All output of a step that assigns timestamps moves time. So it has one way through it, which ends at the assigner.
@@ -114,7 +132,8 @@ public final class Graph {
     }
 
     private static boolean serializes(Node node) {
-        return node.function instanceof KafkaRecordSerializationSchema<?> || node.function == Printer.FORMAT;
+        return node.function instanceof KafkaRecordSerializationSchema<?> || node.function == Printer.FORMAT
+                || node.function instanceof RowEncoder;
     }
 
     private static void fuse(Node node) {

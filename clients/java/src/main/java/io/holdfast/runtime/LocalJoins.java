@@ -3,7 +3,9 @@ package io.holdfast.runtime;
 import com.google.protobuf.ByteString;
 import io.holdfast.simple.v1.Join;
 import io.holdfast.simple.v1.JoinKind;
+import java.io.IOException;
 import java.util.*;
+import java.util.Map;
 
 /** An interval join or a table join of a {@link LocalRunner}. */
 final class LocalJoins implements LocalRunner.LocalStep {
@@ -43,10 +45,21 @@ final class LocalJoins implements LocalRunner.LocalStep {
         } else if (join.getKind() == JoinKind.JOIN_KIND_INTERVAL) {
             withinInterval(argument, row, watermark);
         } else if (argument == 1) {
-            rights.add(new Kept(row, Long.MAX_VALUE));
+            rights.add(new Kept(join.getMergesRows() ? merged(row) : row, Long.MAX_VALUE));
         } else if (row.time() > watermark) {
             lefts.add(new Kept(row, row.time()));
         }
+    }
+
+    /** Fills the absent columns of a row from its key's former row. */
+    private LocalRunner.Row merged(LocalRunner.Row row) throws IOException {
+        LocalRunner.Row former = rowOf(row.key(), join.getKind() == JoinKind.JOIN_KIND_TABLE ? null : row.time());
+        if (former == null || row.value() == null) {
+            return row;
+        }
+        Map<String, String> columns = Rows.split(former.value());
+        columns.putAll(Rows.split(row.value()));
+        return new LocalRunner.Row(row.key(), Rows.join(columns), row.time());
     }
 
     private void withinInterval(int argument, LocalRunner.Row row, long watermark) throws Exception {

@@ -50,6 +50,9 @@ public final class LocalRunner {
     public LocalRunner(Graph graph) throws Exception {
         this.graph = graph;
         steps = graph.compile();
+        if (!graph.committedSinks().isEmpty()) {
+            throw new UnsupportedOperationException("a sink of committed output needs a cluster: use output(stream) in its place");
+        }
         strict = graph.modes.strictTime();
         watermarks = steps.stream().mapToLong(any -> Long.MIN_VALUE).toArray();
         dataTimes = watermarks.clone();
@@ -62,7 +65,9 @@ public final class LocalRunner {
                 case WINDOW -> running.put(i, new LocalWindows(this, i));
                 case JOIN -> running.put(i, steps.get(i).getJoin().hasAssigner() ? new LocalWindows(this, i) : new LocalJoins(this, i));
                 case ELSEWHERE -> throw new UnsupportedOperationException("an operator that is elsewhere needs a cluster");
-                default -> { } // sources and Kafka sinks
+                case CONNECTOR_SOURCE, PROGRAM_SOURCE -> throw new UnsupportedOperationException(
+                        "a file source or a source of your own needs a cluster: use input() or fromData in its place");
+                default -> { } // other sources, and sinks of the nodes
             }
         }
         // As on a cluster, tables are read before the values that are joined with them.

@@ -1,5 +1,6 @@
 package io.holdfast.runtime;
 
+import io.holdfast.connectors.CommittedSink;
 import io.holdfast.functions.*;
 import io.holdfast.simple.v1.Partitioning;
 import io.holdfast.simple.v1.Step;
@@ -50,6 +51,12 @@ public final class Node {
     public WindowAccumulators.Spec accumulators;
     /** Of a function whose input is lists of the values that a window has taken: the type of these values; else null. */
     public TypeInformation<?> elements;
+    /** The settings of an asynchronous function; else null. */
+    public AsyncCalls.Spec async;
+    /** The function of a sink of committed output; else null. */
+    public CommittedSink<?> committed;
+    /** For a source of the program, a node outside the plan that has its function and the type of its values; else null. */
+    Node source;
     /** Null for most functions. */
     public Opener opener;
     /** The function neither changes nor keeps its input, and passes it to no other function. It needs no copy. */
@@ -116,7 +123,7 @@ public final class Node {
 
     /** The type of the keys of its calls; null without keys. */
     TypeInformation<?> keyType() {
-        List<Edge> edges = arguments.get(0).edges;
+        List<Edge> edges = arguments.isEmpty() ? List.of() : arguments.get(0).edges;
         return edges.isEmpty() ? attachedKeys : edges.get(0).routing.keyType;
     }
 

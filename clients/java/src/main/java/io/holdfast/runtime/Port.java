@@ -47,7 +47,7 @@ final class Port {
     }
 
     void add(Object value) throws Exception {
-        int size = type == null /* for a Kafka sink */ ? addForKafka((ProducerRecord<?, ?>) value) : addValue(value);
+        int size = type == null /* for a sink of the nodes */ ? addForSink((ProducerRecord<?, ?>) value) : addValue(value);
         if (task.batch.index != count || causes.getCausesCount() > 0) { // else there is one row for each record so far
             while (causes.getCausesCount() < count) {
                 causes.addCauses(causes.getCausesCount());
@@ -95,7 +95,7 @@ final class Port {
         return (int) size; // a value that is kept counts: it may have to be sent after all
     }
 
-    private int addForKafka(ProducerRecord<?, ?> record) throws IOException {
+    private int addForSink(ProducerRecord<?, ?> record) throws IOException {
         List<byte[]> parts = new ArrayList<>();
         for (Header header : record.headers()) {
             parts.addAll(Arrays.asList(Types.STRING.encode(header.key()), header.value()));

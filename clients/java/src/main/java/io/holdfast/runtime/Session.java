@@ -9,8 +9,10 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,9 +24,10 @@ public final class Session {
             .setMessage("the program was stopped; its job waits for another process").build();
 
     final Graph graph;
-    final ClassLoader classLoader = Thread.currentThread().getContextClassLoader();
+    final Endpoint endpoint;
+    List<Delivery> deliveries = List.of();
+    private final ClassLoader classLoader = Thread.currentThread().getContextClassLoader();
     private final Map<String, String> environment;
-    private final Endpoint endpoint;
     private final CountDownLatch stopped = new CountDownLatch(1);
     private volatile Heartbeat newest = Heartbeat.getDefaultInstance();
     private volatile Connection connection;
@@ -51,9 +54,11 @@ public final class Session {
         }
         HttpServer probe = openProbe(variable("HOLDFAST_READY_ADDRESS"));
         showReady(false);
+        deliveries = graph.committedSinks().stream().map(sink -> new Delivery(sink, this)).toList();
         try {
             return rounds(plan);
         } finally {
+            deliveries.forEach(Delivery::close);
             showReady(false);
             if (probe != null) {
                 probe.stop(0);
@@ -91,7 +96,7 @@ public final class Session {
         Metadata headers = endpoint.headers(address);
         ManagedChannel channel = endpoint.connect(address);
         try {
-            connection = new Connection(this, channel, headers, plan);
+            connection = new Connection(this, channel, address, headers, plan);
             if (stopped.getCount() == 0) {
                 connection.stop();
             }
@@ -107,6 +112,16 @@ public final class Session {
         if (connection != null) {
             connection.stop();
         }
+    }
+
+    /** Returns a factory of threads for the program's code. */
+    ThreadFactory threads(String name) {
+        return work -> {
+            Thread thread = new Thread(work, name);
+            thread.setContextClassLoader(classLoader);
+            thread.setDaemon(true);
+            return thread;
+        };
     }
 
     void heard(Heartbeat heartbeat) {

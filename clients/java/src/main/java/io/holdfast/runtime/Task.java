@@ -1,6 +1,5 @@
 package io.holdfast.runtime;
 
-import com.google.protobuf.ByteString;
 import io.holdfast.functions.AbstractRichFunction;
 import io.holdfast.functions.CheckpointedFunction;
 import io.holdfast.simple.v1.*;
@@ -45,6 +44,8 @@ final class Task {
     private final TypeInformation<?>[] types;
     /** Null unless the step is a window. */
     private WindowAccumulators accumulators;
+    /** Null unless the step is a source of the program. */
+    private final SourceReader source;
     private int size;
 
     /** Without anybody to answer it only finds out which states the function has. */
@@ -56,6 +57,7 @@ final class Task {
         declared = node.step.getFunction();
         keyedStates = new KeyedStates(this);
         operatorStates = new OperatorStates(this);
+        source = node.source == null ? null : new SourceReader(this);
         types = node.arguments.stream().map(this::typeOf).toArray(TypeInformation<?>[]::new);
     }
 
@@ -82,6 +84,20 @@ final class Task {
         node.declare(f -> f.setSnapshots(node.function instanceof CheckpointedFunction));
     }
 
+    /** Returns a task with an open copy of a function that the node does not call itself. */
+    static Task opened(Node node, Open open) throws Exception {
+        Task task = new Task(node, open, new References(), answer -> { });
+        try {
+            task.open();
+        } catch (Exception e) {
+            AutoCloseable halfOpen = task::close;
+            try (halfOpen) {
+                throw e;
+            }
+        }
+        return task;
+    }
+
     static long size(byte[] bytes) {
         return bytes == null ? 0 : bytes.length;
     }
@@ -94,25 +110,27 @@ final class Task {
 
     /** Answers a call, or throws what the program's code has thrown, with the record still in hand. */
     void handle(Call call) throws Exception {
-        take(); // what a call that failed has left
+        take(Answer.newBuilder()); // what a call that failed has left
         batch = new Batch(call);
         references.enter(call.getRound());
         keyedStates.begin(call);
-        List<ByteString> snapshot = List.of();
+        Answer.Builder last = Answer.newBuilder(); // the fields that only the last part of an answer has
         switch (call.getKind()) {
             case CALL_KIND_OPEN -> open();
             case CALL_KIND_RECORDS, CALL_KIND_EVENT_TIMERS, CALL_KIND_PROCESSING_TIMERS -> process(call);
-            case CALL_KIND_SNAPSHOT -> snapshot = operatorStates.snapshot(stages.get(0).function, call.getCheckpointId());
+            case CALL_KIND_SNAPSHOT -> last.addAllOperatorStates(operatorStates.snapshot(stages.get(0).function, call.getCheckpointId()));
+            case CALL_KIND_SPLITS -> last.addAllSplits(source.splits());
+            case CALL_KIND_POLL -> last.setPolled(source.poll(call.getPoll()));
             case CALL_KIND_CLOSE -> close();
             default -> throw new IllegalStateException("the node made a call that this client does not know: " + call.getKindValue());
         }
-        answers.accept(take().addAllOperatorStates(snapshot).build());
+        answers.accept(take(last).build());
     }
 
     private void open() throws Exception {
         if (node.accumulators != null) {
             accumulators = new WindowAccumulators(this, node.accumulators);
-        } else {
+        } else if (source == null) {
             new Stage<>(this, node).open();
         }
     }
@@ -120,6 +138,9 @@ final class Task {
     private void process(Call call) throws Exception {
         if (accumulators != null) {
             accumulators.process(call);
+            return;
+        } else if (node.async != null) {
+            new AsyncCalls(this, stages.get(0)).process(types[0]);
             return;
         }
         Stage<Object> first = stages.get(0);
@@ -141,12 +162,25 @@ final class Task {
 
     /** Closes every function, and throws the first exception. */
     void close() throws Exception {
+        List<AutoCloseable> all = new ArrayList<>();
+        for (Stage<Object> stage : stages) {
+            if (stage.function instanceof AbstractRichFunction rich) {
+                all.add(rich::close);
+            }
+        }
+        stages.clear();
+        if (source != null) {
+            all.add(source::close);
+        }
+        closeAll(all);
+    }
+
+    /** Closes all resources even if some fail, and throws the first exception. */
+    static void closeAll(List<AutoCloseable> resources) throws Exception {
         Exception failure = null;
-        while (!stages.isEmpty()) {
+        for (AutoCloseable resource : resources) {
             try {
-                if (stages.remove(0).function instanceof AbstractRichFunction rich) {
-                    rich.close();
-                }
+                resource.close();
             } catch (Exception e) {
                 failure = failure == null ? e : failure;
             }
@@ -192,16 +226,19 @@ final class Task {
     void grew(int bytes) {
         size += bytes + ROW_OVERHEAD;
         if (size > PART_BYTES) {
-            answers.accept(take().setMore(true).build());
+            answers.accept(take(Answer.newBuilder()).setMore(true).build());
         }
     }
 
-    private Answer.Builder take() {
-        Answer.Builder answer = Answer.newBuilder().setId(batch.call.getId());
+    private Answer.Builder take(Answer.Builder answer) {
+        answer.setId(batch.call.getId());
         ports.forEach(port -> port.take(answer));
         keyedStates.take(answer);
         if (accumulators != null) {
             accumulators.take(answer);
+        }
+        if (source != null) {
+            source.take(answer);
         }
         if (timers.getTimesCount() > 0) {
             answer.setTimers(timers.build());
@@ -215,7 +252,9 @@ final class Task {
     int indexOf(io.holdfast.simple.v1.State state, boolean keyed) {
         io.holdfast.simple.v1.Function now = node.step.getFunction();
         List<io.holdfast.simple.v1.State> states = keyed ? now.getStatesList() : now.getOperatorStatesList();
-        if (states.contains(state)) {
+        if (keyed && node.async != null) {
+            throw new UnsupportedOperationException("an asynchronous function cannot have keyed state: keep it in a function before it");
+        } else if (states.contains(state)) {
             return states.indexOf(state);
         } else if (has(state.getName())) {
             throw new IllegalArgumentException("two states are called " + state.getName() + ", and differ in kind, type or TTL");

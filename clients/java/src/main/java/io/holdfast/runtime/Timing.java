@@ -33,7 +33,7 @@ public final class Timing {
      */
     public Node tell(Node node, Watermarks watermarks, boolean assigns, Modes modes) {
         Node source = sourceOf(node);
-        if (!source.step.hasKafkaSource() && !source.step.hasGivenSource()) {
+        if (!source.arguments.isEmpty()) {
             throw new IllegalStateException("event time comes from a source: assign timestamps before a window, a join or connect");
         } else if (watermarks == null && !assigns) {
             return node;
@@ -50,13 +50,18 @@ public final class Timing {
         told.assigns |= assigns;
         if (watermarks != null) {
             told.watermarks = watermarks;
-            if (source.step.hasKafkaSource()) {
-                source.step.setKafkaSource(source.step.getKafkaSource().toBuilder().setWatermarks(watermarks));
-            } else {
-                source.step.setGivenSource(source.step.getGivenSource().toBuilder().setWatermarks(watermarks));
-            }
+            setWatermarks(source.step, watermarks);
         }
         return node;
+    }
+
+    private static void setWatermarks(Step.Builder source, Watermarks watermarks) {
+        switch (source.getKindCase()) {
+            case KAFKA_SOURCE -> source.setKafkaSource(source.getKafkaSource().toBuilder().setWatermarks(watermarks));
+            case CONNECTOR_SOURCE -> source.setConnectorSource(source.getConnectorSource().toBuilder().setWatermarks(watermarks));
+            case PROGRAM_SOURCE -> source.setProgramSource(source.getProgramSource().toBuilder().setWatermarks(watermarks));
+            default -> source.setGivenSource(source.getGivenSource().toBuilder().setWatermarks(watermarks));
+        }
     }
 
     private static Node sourceOf(Node node) {
@@ -77,6 +82,8 @@ public final class Timing {
         copy.step.mergeFrom(node.step.build()).setUid(node.step.getUid().isEmpty() ? "" : node.step.getUid() + suffix);
         copy.function = node.function;
         copy.logic = node.logic;
+        copy.async = node.async;
+        copy.source = node.source;
         copy.opener = node.opener;
         copy.onlyReads = node.onlyReads;
         copy.handsOver = node.handsOver;

@@ -277,6 +277,18 @@ public  final class Function extends
   private void clearReadsOnDemand() {
     readsOnDemand_ = false;
   }
+  public static final int CAPACITY_FIELD_NUMBER = 12;
+  private int capacity_;
+  @java.lang.Override
+  public int getCapacity() {
+    return capacity_;
+  }
+  private void setCapacity(int value) {
+    capacity_ = value;
+  }
+  private void clearCapacity() {
+    capacity_ = 0;
+  }
   public static io.holdfast.simple.v1.Function parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -670,6 +682,20 @@ public  final class Function extends
       instance.clearReadsOnDemand();
       return this;
     }
+    @java.lang.Override
+    public int getCapacity() {
+      return instance.getCapacity();
+    }
+    public Builder setCapacity(int value) {
+      copyOnWrite();
+      instance.setCapacity(value);
+      return this;
+    }
+    public Builder clearCapacity() {
+      copyOnWrite();
+      instance.clearCapacity();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -698,11 +724,12 @@ public  final class Function extends
             "outputType_",
             "keyType_",
             "readsOnDemand_",
+            "capacity_",
           };
           java.lang.String info =
-              "\u0000\u000b\u0000\u0000\u0001\u000b\u000b\u0000\u0002\u0000\u0001\u001b\u0002\u001b" +
-              "\u0003\u0007\u0004\u0007\u0005\u0007\u0006\u0007\u0007\u0007\b\u0208\t\u0208\n\u0208" +
-              "\u000b\u0007";
+              "\u0000\f\u0000\u0000\u0001\f\f\u0000\u0002\u0000\u0001\u001b\u0002\u001b\u0003\u0007" +
+              "\u0004\u0007\u0005\u0007\u0006\u0007\u0007\u0007\b\u0208\t\u0208\n\u0208\u000b\u0007" +
+              "\f\u000b";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -29,4 +29,5 @@ public interface FunctionOrBuilder extends
   com.google.protobuf.ByteString
       getKeyTypeBytes();
   boolean getReadsOnDemand();
+  int getCapacity();
 }

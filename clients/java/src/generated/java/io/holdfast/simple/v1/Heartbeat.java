@@ -11,6 +11,7 @@ public  final class Heartbeat extends
   private Heartbeat() {
     ticket_ = com.google.protobuf.ByteString.EMPTY;
     addresses_ = emptyProtobufList();
+    workingFor_ = "";
   }
   public static final int TIMEOUT_MS_FIELD_NUMBER = 1;
   private int timeoutMs_;
@@ -102,6 +103,30 @@ public  final class Heartbeat extends
     checkByteStringIsUtf8(value);
     ensureAddressesIsMutable();
     addresses_.add(value.toStringUtf8());
+  }
+  public static final int WORKING_FOR_FIELD_NUMBER = 5;
+  private java.lang.String workingFor_;
+  @java.lang.Override
+  public java.lang.String getWorkingFor() {
+    return workingFor_;
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getWorkingForBytes() {
+    return com.google.protobuf.ByteString.copyFromUtf8(workingFor_);
+  }
+  private void setWorkingFor(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    workingFor_ = value;
+  }
+  private void clearWorkingFor() {
+    workingFor_ = getDefaultInstance().getWorkingFor();
+  }
+  private void setWorkingForBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    workingFor_ = value.toStringUtf8();
   }
   public static io.holdfast.simple.v1.Heartbeat parseFrom(
       java.nio.ByteBuffer data)
@@ -280,6 +305,32 @@ public  final class Heartbeat extends
       instance.addAddressesBytes(value);
       return this;
     }
+    @java.lang.Override
+    public java.lang.String getWorkingFor() {
+      return instance.getWorkingFor();
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getWorkingForBytes() {
+      return instance.getWorkingForBytes();
+    }
+    public Builder setWorkingFor(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.setWorkingFor(value);
+      return this;
+    }
+    public Builder clearWorkingFor() {
+      copyOnWrite();
+      instance.clearWorkingFor();
+      return this;
+    }
+    public Builder setWorkingForBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.setWorkingForBytes(value);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -299,10 +350,11 @@ public  final class Heartbeat extends
             "ready_",
             "ticket_",
             "addresses_",
+            "workingFor_",
           };
           java.lang.String info =
-              "\u0000\u0004\u0000\u0000\u0001\u0004\u0004\u0000\u0001\u0000\u0001\u000b\u0002\u0007" +
-              "\u0003\n\u0004\u021a";
+              "\u0000\u0005\u0000\u0000\u0001\u0005\u0005\u0000\u0001\u0000\u0001\u000b\u0002\u0007" +
+              "\u0003\n\u0004\u021a\u0005\u0208";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

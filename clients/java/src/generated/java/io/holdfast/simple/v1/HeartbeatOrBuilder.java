@@ -15,4 +15,7 @@ public interface HeartbeatOrBuilder extends
   java.lang.String getAddresses(int index);
   com.google.protobuf.ByteString
       getAddressesBytes(int index);
+  java.lang.String getWorkingFor();
+  com.google.protobuf.ByteString
+      getWorkingForBytes();
 }

@@ -148,6 +148,18 @@ public  final class Join extends
   private void clearUpperMs() {
     upperMs_ = 0L;
   }
+  public static final int MERGES_ROWS_FIELD_NUMBER = 8;
+  private boolean mergesRows_;
+  @java.lang.Override
+  public boolean getMergesRows() {
+    return mergesRows_;
+  }
+  private void setMergesRows(boolean value) {
+    mergesRows_ = value;
+  }
+  private void clearMergesRows() {
+    mergesRows_ = false;
+  }
   public static io.holdfast.simple.v1.Join parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -380,6 +392,20 @@ public  final class Join extends
       instance.clearUpperMs();
       return this;
     }
+    @java.lang.Override
+    public boolean getMergesRows() {
+      return instance.getMergesRows();
+    }
+    public Builder setMergesRows(boolean value) {
+      copyOnWrite();
+      instance.setMergesRows(value);
+      return this;
+    }
+    public Builder clearMergesRows() {
+      copyOnWrite();
+      instance.clearMergesRows();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -403,10 +429,11 @@ public  final class Join extends
             "assigner_",
             "lowerMs_",
             "upperMs_",
+            "mergesRows_",
           };
           java.lang.String info =
-              "\u0000\u0007\u0000\u0001\u0001\u0007\u0007\u0000\u0000\u0000\u0001\f\u0002\u0007" +
-              "\u0003\u0208\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002";
+              "\u0000\b\u0000\u0001\u0001\b\b\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
+              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -19,4 +19,5 @@ public interface JoinOrBuilder extends
   io.holdfast.simple.v1.WindowAssigner getAssigner();
   long getLowerMs();
   long getUpperMs();
+  boolean getMergesRows();
 }

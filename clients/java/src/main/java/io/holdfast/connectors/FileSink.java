@@ -1,0 +1,48 @@
+package io.holdfast.connectors;
+
+import io.holdfast.runtime.Durations;
+import io.holdfast.simple.v1.ConnectorSink;
+import java.time.Duration;
+
+/**
+ * Writes files to a directory below the nodes' {@code connector.allowed-roots}. Rows wait until they fill a file, until the rollover
+ * interval has passed, or until the job ends. Methods change the sink and return it; docs/files.md has the rules.
+ */
+public final class FileSink<T> implements RowSink<T> {
+    private final ConnectorSink.Builder proto = ConnectorSink.newBuilder().setConnector("filesystem");
+
+    private FileSink(String directory, Format format) {
+        proto.setTarget(FileSource.url(directory)).putAllProperties(format.properties());
+    }
+
+    /** Returns a sink. A directory without a scheme is relative to the program's working directory. */
+    public static <T> FileSink<T> of(String directory, Format format) {
+        return new FileSink<>(directory, format);
+    }
+
+    /** Makes subdirectories for columns or functions of time, such as {@code "country", "hour(at)"}. */
+    public FileSink<T> partitionBy(String... columns) {
+        return setProperty("partition-by", String.join(",", columns));
+    }
+
+    /** Sets how long rows wait at most after their checkpoint. The default is 5 minutes. */
+    public FileSink<T> withRolloverInterval(Duration interval) {
+        return setProperty("sink.rolling-policy.rollover-interval", Durations.atLeast(0, "the rollover interval", interval) + " ms");
+    }
+
+    /** Sets roughly how many bytes of files the waiting rows must make to be written sooner. The default is 128 MiB. */
+    public FileSink<T> withMaxPartSize(long bytes) {
+        return setProperty("sink.rolling-policy.file-size", String.valueOf(bytes));
+    }
+
+    /** Sets any property of docs/connector-properties.md. */
+    public FileSink<T> setProperty(String name, String value) {
+        proto.putProperties(name, value);
+        return this;
+    }
+
+    @Override
+    public ConnectorSink toProto() {
+        return proto.build();
+    }
+}

@@ -1,0 +1,64 @@
+package io.holdfast.connectors;
+
+import io.holdfast.simple.v1.ConnectorSink;
+
+/** Writes to an existing table. The nodes connect to the database, so the program needs no driver. docs/postgres.md has the rules. */
+public final class PostgresSink<T> implements RowSink<T> {
+    /** Collects the settings of a sink. */
+    public static final class Builder<T> {
+        private final ConnectorSink.Builder proto = ConnectorSink.newBuilder().setConnector("postgres");
+
+        private Builder() {}
+
+        /** Sets the database, as {@code postgres://user@host:5432/database}. */
+        public Builder<T> setUrl(String url) {
+            return setProperty("url", url);
+        }
+
+        /** Sets the table, as {@code table} or {@code schema.table}. */
+        public Builder<T> setTable(String table) {
+            proto.setTarget(table);
+            return this;
+        }
+
+        /** Names the columns of a unique index. The sink then upserts instead of inserting, and applies each {@link Change}. */
+        public Builder<T> setKey(String... columns) {
+            return setProperty("key", String.join(",", columns));
+        }
+
+        /** Names the secret of the nodes that has the password: {@code ${env:HOLDFAST_SECRET_NAME}} or {@code ${file:NAME}}. */
+        public Builder<T> setPassword(String reference) {
+            return setProperty("password", reference);
+        }
+
+        /** Sets any property of docs/connector-properties.md. */
+        public Builder<T> setProperty(String name, String value) {
+            proto.putProperties(name, value);
+            return this;
+        }
+
+        /** Returns the sink. Later calls of this builder do not change it. */
+        public PostgresSink<T> build() {
+            if (!proto.containsProperties("url") || proto.getTarget().isEmpty()) {
+                throw new IllegalStateException("a PostgreSQL sink needs a database and a table: call setUrl and setTable");
+            }
+            return new PostgresSink<>(proto.build());
+        }
+    }
+
+    private final ConnectorSink proto;
+
+    private PostgresSink(ConnectorSink proto) {
+        this.proto = proto;
+    }
+
+    /** Begins a sink that inserts. */
+    public static <T> Builder<T> builder() {
+        return new Builder<>();
+    }
+
+    @Override
+    public ConnectorSink toProto() {
+        return proto;
+    }
+}

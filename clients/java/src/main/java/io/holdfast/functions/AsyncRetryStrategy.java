@@ -1,0 +1,15 @@
+package io.holdfast.functions;
+
+import java.util.Collection;
+
+/** Says which asynchronous calls are repeated, and when. {@link AsyncRetryStrategies} builds one. Subtasks share it. */
+public interface AsyncRetryStrategy<O> {
+    /** Reports whether a call that has been made so many times may be made again. */
+    boolean canRetry(int currentAttempts);
+
+    /** Returns the pause after so many attempts, in ms. */
+    long getBackoffTimeMillis(int currentAttempts);
+
+    /** Reports whether an outcome calls for a retry. Either the results or the error is null. */
+    boolean appliesTo(Collection<O> results, Throwable error);
+}

@@ -1,0 +1,34 @@
+package io.holdfast.functions;
+
+/**
+ * A source in the form of Flink 1, which runs in a thread of its own. After a restart it starts from scratch, unless it is a
+ * {@link CheckpointedFunction}. Its operator state is then the cursor of a {@link io.holdfast.connectors.CursorSource}: a snapshot is
+ * taken with each batch of values, and may have up to 2 KiB.
+ */
+public interface SourceFunction<T> extends Function {
+    /** Takes the values of a source. Its methods block while the job is busy. */
+    interface SourceContext<T> {
+        /** Emits a value with the timestamp 0. */
+        default void collect(T element) {
+            collectWithTimestamp(element, 0);
+        }
+
+        /** Emits a value with a timestamp in ms since 1970. */
+        void collectWithTimestamp(T element, long timestamp);
+
+        /**
+         * Returns the lock to hold while emitting values and updating the state that covers them. The values reach the job only after
+         * the lock is released, so do not sleep or wait for input while holding it.
+         */
+        Object getCheckpointLock();
+
+        /** Has no effect: a source that emits nothing becomes idle as its watermark strategy says. */
+        default void markAsTemporarilyIdle() {}
+    }
+
+    /** Emits values until the source ends or {@link #cancel} is called. */
+    void run(SourceContext<T> context) throws Exception;
+
+    /** Makes {@link #run} return. Another thread calls it, and then interrupts the source's thread. */
+    void cancel();
+}

@@ -1,0 +1,44 @@
+package io.holdfast.kafka;
+
+import io.holdfast.connectors.Change;
+import io.holdfast.runtime.ChangeRows;
+import io.holdfast.runtime.Rows;
+import io.holdfast.types.TypeHint;
+import io.holdfast.types.TypeInformation;
+import java.io.IOException;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
+
+/** Reads the rows of a source that has a format as records, POJOs, maps or {@link Change changes}. It leaves tombstones out. */
+public final class RowDeserializationSchema<T> implements DeserializationSchema<T> {
+    private final Type type;
+    private final TypeInformation<T> rows;
+
+    public RowDeserializationSchema(Class<T> type) {
+        this((Type) type);
+    }
+
+    public RowDeserializationSchema(TypeHint<T> hint) {
+        this(((ParameterizedType) hint.getClass().getGenericSuperclass()).getActualTypeArguments()[0]);
+    }
+
+    private RowDeserializationSchema(Type type) {
+        this.type = type;
+        rows = Rows.of(type);
+    }
+
+    @Override
+    public T deserialize(byte[] row) throws IOException {
+        return rows.decode(row);
+    }
+
+    @Override
+    public TypeInformation<T> getProducedType() {
+        return TypeInformation.ofType(ChangeRows.isChange(type) ? Object.class : type);
+    }
+
+    /** Returns the type that rows are read as. */
+    public Type getRowType() {
+        return type;
+    }
+}

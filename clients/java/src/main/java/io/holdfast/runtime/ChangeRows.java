@@ -1,0 +1,127 @@
+package io.holdfast.runtime;
+
+import static io.holdfast.runtime.Rows.MAPPER;
+import static io.holdfast.runtime.Rows.NULL;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JavaType;
+import com.fasterxml.jackson.databind.ObjectReader;
+import io.holdfast.connectors.Change;
+import io.holdfast.functions.KeySelector;
+import io.holdfast.types.TypeInformation;
+import java.io.IOException;
+import java.lang.reflect.Type;
+import java.time.Instant;
+import java.util.*;
+
+/** Converts between changes and their rows, so that absent columns stay absent. */
+public final class ChangeRows {
+    /** The JSON of each {@link Change.Op}. */
+    private static final List<String> OPS = List.of("\"c\"", "\"u\"", "\"d\"", "\"r\"");
+    private static final ObjectReader KEYS = MAPPER.readerForMapOf(Object.class);
+
+    private final ObjectReader reader;
+    private final Map<String, JavaType> columns;
+
+    ChangeRows(JavaType rowType) {
+        reader = MAPPER.readerFor(rowType);
+        columns = RowColumns.of(rowType);
+    }
+
+    /** Reports whether a type is {@link Change}, with any argument. */
+    public static boolean isChange(Type type) {
+        return MAPPER.constructType(type).hasRawClass(Change.class);
+    }
+
+    Change<Object> read(String json) throws IOException {
+        Map<String, String> event = Rows.split(json);
+        event.values().removeIf(NULL::equals);
+        int index = OPS.indexOf(event.getOrDefault("op", NULL));
+        if (index < 0) {
+            throw new IOException("a change needs the op c, u, d or r: read it with Formats.debezium, or use another class than Change");
+        }
+        Change.Op op = Change.Op.values()[index];
+        Map<String, String> before = Rows.split(event.getOrDefault("before", "{}"));
+        Map<String, String> after = Rows.split(event.getOrDefault("after", "{}"));
+        Set<String> absent = new LinkedHashSet<>(columns.keySet());
+        Object former = null;
+        if (op == Change.Op.DELETE) {
+            absent.removeIf(name -> hasValue(before, name));
+            former = before.isEmpty() ? null : read(reader.without(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES), before);
+        } else {
+            absent.removeAll(after.keySet());
+            // A zero in place of a missing value could be taken for the row's former key.
+            if (!before.isEmpty() && columns.keySet().stream().allMatch(c -> !columns.get(c).isPrimitive() || hasValue(before, c))) {
+                former = read(reader, before);
+            }
+        }
+        for (String name : absent) {
+            if (op == Change.Op.UPDATE && !columns.get(name).isPrimitive() && !columns.get(name).isReferenceType()) {
+                after.put(name, NULL); // else the initial value of a POJO's field would overwrite the column
+            }
+        }
+        return new Change<>(op, KEYS.readValue(event.getOrDefault("key", NULL)), former,
+                op == Change.Op.DELETE ? null : read(reader, after), MAPPER.readValue(event.getOrDefault("time", NULL), Instant.class),
+                absent);
+    }
+
+    private static boolean hasValue(Map<String, String> row, String column) {
+        return !row.getOrDefault(column, NULL).equals(NULL);
+    }
+
+    private static Object read(ObjectReader reader, Map<String, String> columns) throws IOException {
+        byte[] row = Rows.join(columns);
+        return Rows.read(reader, row, 0, row.length);
+    }
+
+    static byte[] write(Change<?> change) throws IOException {
+        Map<String, String> event = new LinkedHashMap<>();
+        event.put("op", OPS.get(change.op().ordinal()));
+        event.put("key", change.key().isEmpty() ? NULL : MAPPER.writeValueAsString(change.key()));
+        event.put("before", change.before() == null ? NULL : new String(before(change), UTF_8));
+        event.put("after", change.after() == null ? NULL : new String(after(change), UTF_8));
+        event.put("time", MAPPER.writeValueAsString(change.time()));
+        return Rows.join(event);
+    }
+
+    /** Returns the former row without its absent columns, or null. */
+    static byte[] before(Change<?> change) throws IOException {
+        if (change.before() == null) {
+            return null;
+        }
+        Map<String, String> row = Rows.split(Rows.rowOf(change.before()));
+        if (change.after() == null) {
+            row.keySet().removeAll(change.absent());
+        }
+        return Rows.join(row);
+    }
+
+    /** Returns the new row without the absent columns that are still null, or null for a delete. */
+    public static byte[] after(Change<?> change) throws IOException {
+        byte[] whole = change.after() == null ? null : Rows.rowOf(change.after());
+        if (whole == null || change.absent().isEmpty()) {
+            return whole;
+        }
+        Map<String, String> row = Rows.split(whole);
+        change.absent().forEach(name -> row.remove(name, NULL));
+        return Rows.join(row);
+    }
+
+    /** Returns a selector that reads the primary key as a type: a single column as its value, several as the fields of a class. */
+    public static <T, K> KeySelector<Change<T>, K> keyAs(TypeInformation<K> type) {
+        if (type.getJavaType() == null) {
+            throw new IllegalArgumentException("to join changes by their primary key, key the stream by a number, a text or a record; "
+                    + "or call keyBy on the changes too");
+        }
+        TypeInformation<K> keys = Rows.of(type.getJavaType());
+        int fields = RowColumns.of(MAPPER.constructType(type.getJavaType())).size();
+        return change -> {
+            if (change.key().size() != Math.max(fields, 1)) {
+                throw new IOException("the join's key has " + Math.max(fields, 1) + " column(s), but the change's primary key is "
+                        + change.key().keySet() + ": call keyBy on the changes");
+            }
+            return keys.decode(Rows.write(fields > 0 ? change.key() : change.key().values().iterator().next()));
+        };
+    }
+}

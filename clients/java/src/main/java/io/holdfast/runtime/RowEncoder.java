@@ -1,0 +1,58 @@
+package io.holdfast.runtime;
+
+import io.holdfast.connectors.Change;
+import io.holdfast.functions.Collector;
+import io.holdfast.kafka.ProducerRecord;
+import io.holdfast.simple.v1.ConnectorSink;
+import java.io.IOException;
+import java.util.*;
+
+/** Turns values into the keys and rows that a file sink or a PostgreSQL sink takes (rule S25). */
+public final class RowEncoder {
+    private final boolean text;
+    /** The columns by which changes become upserts and deletes. Without any, a change is written as a row of its own. */
+    private final List<String> key;
+
+    public RowEncoder(ConnectorSink sink) {
+        text = sink.getPropertiesOrDefault("format", "").equals("text");
+        String columns = Boolean.parseBoolean(sink.getPropertiesOrDefault("changelog", "")) ? "" : sink.getPropertiesOrDefault("key", "");
+        key = Arrays.stream(columns.split(",")).map(String::strip).filter(name -> !name.isEmpty()).toList();
+    }
+
+    public void encode(Object value, Collector<ProducerRecord<byte[], byte[]>> out) throws IOException {
+        if (value instanceof Change<?> change && !key.isEmpty()) {
+            apply(change, out);
+        } else {
+            out.collect(new ProducerRecord<>(null, text ? Rows.write(String.valueOf(value)) : Rows.rowOf(value)));
+        }
+    }
+
+    private void apply(Change<?> change, Collector<ProducerRecord<byte[], byte[]>> out) throws IOException {
+        byte[] row = ChangeRows.after(change);
+        // The former row comes first, since the program may have converted the rows and with them the key.
+        byte[] formerKey = keyIn(ChangeRows.before(change));
+        if (row == null) {
+            formerKey = formerKey != null ? formerKey : keyIn(Rows.write(change.key()));
+            if (formerKey == null) {
+                throw new IOException("a delete needs a value for each column of the sink's key: " + String.join(", ", key));
+            }
+            out.collect(new ProducerRecord<>(null, formerKey, null));
+            return;
+        }
+        byte[] newKey = formerKey == null ? null : keyIn(row);
+        if (newKey != null && !Arrays.equals(formerKey, newKey)) {
+            out.collect(new ProducerRecord<>(null, formerKey, null));
+        }
+        out.collect(new ProducerRecord<>(null, row));
+    }
+
+    /** Returns the key columns of a row, or null if the row is null or lacks one of them. */
+    private byte[] keyIn(byte[] row) throws IOException {
+        Map<String, String> columns = row == null ? Map.of() : Rows.split(row);
+        Map<String, String> inAnyCase = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        inAnyCase.putAll(columns);
+        Map<String, String> found = new LinkedHashMap<>();
+        key.forEach(name -> found.put(name, columns.getOrDefault(name, inAnyCase.getOrDefault(name, Rows.NULL))));
+        return found.containsValue(Rows.NULL) ? null : Rows.join(found);
+    }
+}

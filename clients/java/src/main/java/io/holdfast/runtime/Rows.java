@@ -1,0 +1,151 @@
+package io.holdfast.runtime;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.annotation.*;
+import com.fasterxml.jackson.core.*;
+import com.fasterxml.jackson.databind.*;
+import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.util.RawValue;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import io.holdfast.connectors.Change;
+import io.holdfast.types.TypeInformation;
+import java.io.IOException;
+import java.lang.reflect.Type;
+import java.math.BigDecimal;
+import java.util.*;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** Converts between values and rows (docs/formats.md). A field of the type Optional is null exactly if it is absent from the row. */
+public final class Rows {
+    /** Refuses customer_id for a field customerId, which would otherwise stay null unnoticed. Other unknown columns are skipped. */
+    private static final class OtherSpellings extends DeserializationProblemHandler {
+        @Override
+        public boolean handleUnknownProperty(DeserializationContext context, JsonParser in, JsonDeserializer<?> reader, Object bean,
+                String column) throws IOException {
+            String joined = column.startsWith("_") ? column : column.replace("_", "");
+            for (Object field : Objects.requireNonNullElse(reader.getKnownPropertyNames(), List.of())) {
+                if (joined.equalsIgnoreCase(field.toString())) {
+                    context.reportInputMismatch(reader, "the class spells the column %s as %s. Map it with @JsonProperty or @JsonNaming, "
+                            + "or skip it with @JsonIgnoreProperties", column, field);
+                }
+            }
+            return false;
+        }
+    }
+
+    /** Jackson would read 128 to 255 as negative bytes. */
+    private static final class SignedBytes extends com.fasterxml.jackson.databind.deser.std.NumberDeserializers.ByteDeserializer {
+        SignedBytes(Class<Byte> type, Byte ofNull) {
+            super(type, ofNull);
+        }
+
+        @Override
+        public Byte deserialize(JsonParser in, DeserializationContext context) throws IOException {
+            return in.getValueAsInt() <= Byte.MAX_VALUE ? super.deserialize(in, context)
+                    : context.reportInputMismatch(this, "the number does not fit into a byte");
+        }
+    }
+
+    static final String NULL = "null";
+    /** The nodes reject longer decimals, so their zeros are not worth writing. */
+    private static final int DECIMAL_DIGITS = 1_000;
+
+    static final ObjectMapper MAPPER = JsonMapper.builder()
+            .visibility(PropertyAccessor.ALL, JsonAutoDetect.Visibility.NONE)
+            .visibility(PropertyAccessor.FIELD, JsonAutoDetect.Visibility.ANY)
+            .visibility(PropertyAccessor.CREATOR, JsonAutoDetect.Visibility.ANY)
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, DeserializationFeature.ACCEPT_FLOAT_AS_INT)
+            .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES, DeserializationFeature.FAIL_ON_NUMBERS_FOR_ENUMS)
+            .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS, SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
+            .withConfigOverride(Optional.class, o -> o.setIncludeAsProperty(
+                    JsonInclude.Value.construct(JsonInclude.Include.NON_NULL, JsonInclude.Include.ALWAYS)))
+            .addModules(new JavaTimeModule(), new Jdk8Module().configureReadAbsentAsNull(true), RowTimes.MODULE, new SimpleModule()
+                    .addSerializer(BigDecimal.class, asText(d -> Math.abs(d.scale()) > DECIMAL_DIGITS ? d.toString() : d.toPlainString()))
+                    .addDeserializer(byte.class, new SignedBytes(byte.class, (byte) 0))
+                    .addDeserializer(Byte.class, new SignedBytes(Byte.class, null)))
+            .addHandler(new OtherSpellings())
+            .build();
+
+    private Rows() {}
+
+    /** Returns the encoding of a type as rows. */
+    @SuppressWarnings("unchecked")
+    public static <T> TypeInformation<T> of(Type type) {
+        if (ChangeRows.isChange(type)) {
+            ChangeRows changes = new ChangeRows(MAPPER.constructType(type).containedTypeOrUnknown(0));
+            return TypeInformation.of(Rows::write, (data, at, length) -> (T) changes.read(new String(data, at, length, UTF_8)));
+        }
+        ObjectReader reader = MAPPER.readerFor(MAPPER.constructType(type));
+        return TypeInformation.of(Rows::write, (data, at, length) -> read(reader, data, at, length));
+    }
+
+    static <T> T read(ObjectReader reader, byte[] data, int at, int length) throws IOException {
+        try {
+            return reader.readValue(data, at, length);
+        } catch (JsonMappingException e) {
+            String column = e.getPath().stream().map(JsonMappingException.Reference::getFieldName).filter(Objects::nonNull)
+                    .collect(Collectors.joining("."));
+            String reason = String.valueOf(e.getOriginalMessage()).contains("FAIL_ON_NULL_FOR_PRIMITIVES")
+                    ? "it is null or absent, but its field has a primitive type" : e.getOriginalMessage();
+            throw new IOException((column.isEmpty() ? "the row" : "the column " + column) + " does not match the type "
+                    + reader.getValueType().getRawClass().getSimpleName() + ": " + reason, e);
+        }
+    }
+
+    /** Returns any value in the notation of rows. */
+    public static byte[] write(Object value) throws IOException {
+        return value instanceof Change<?> change ? ChangeRows.write(change) : MAPPER.writeValueAsBytes(value);
+    }
+
+    /** Returns the row of a value, which must have named fields. */
+    static byte[] rowOf(Object value) throws IOException {
+        byte[] row = write(value);
+        if (row[0] != '{') {
+            throw new IOException("a row needs named fields, got " + (value == null ? NULL : "a " + value.getClass().getSimpleName())
+                    + ": emit a record, a POJO or a map");
+        }
+        return row;
+    }
+
+    static Map<String, String> split(byte[] row) throws IOException {
+        return split(new String(row, UTF_8));
+    }
+
+    /** Returns the JSON text of each column of a row. Unlike a tree, the text keeps every digit. */
+    static Map<String, String> split(String row) throws IOException {
+        Map<String, String> columns = new LinkedHashMap<>();
+        try (JsonParser in = MAPPER.createParser(row.toCharArray())) {
+            if (in.nextToken() != JsonToken.START_OBJECT) {
+                throw new IOException("a row must be a JSON object");
+            }
+            for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
+                in.nextToken();
+                int start = (int) in.currentTokenLocation().getCharOffset();
+                in.skipChildren().finishToken();
+                columns.put(name, row.substring(start, (int) in.currentLocation().getCharOffset()));
+            }
+        }
+        return columns;
+    }
+
+    /** Reverses {@link #split}. */
+    static byte[] join(Map<String, String> columns) throws IOException {
+        Map<String, RawValue> raw = new LinkedHashMap<>();
+        columns.forEach((name, json) -> raw.put(name, new RawValue(json)));
+        return MAPPER.writeValueAsString(raw).getBytes(UTF_8);
+    }
+
+    static <T> JsonSerializer<T> asText(Function<T, String> print) {
+        return new JsonSerializer<>() {
+            @Override
+            public void serialize(T value, JsonGenerator out, SerializerProvider provider) throws IOException {
+                out.writeString(print.apply(value));
+            }
+        };
+    }
+}

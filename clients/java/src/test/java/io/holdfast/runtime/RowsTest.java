@@ -1,0 +1,150 @@
+package io.holdfast.runtime;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.*;
+
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.*;
+import com.fasterxml.jackson.databind.annotation.JsonNaming;
+import io.holdfast.conformance.GoldenRow;
+import io.holdfast.connectors.*;
+import io.holdfast.kafka.RowDeserializationSchema;
+import io.holdfast.types.*;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.time.*;
+import java.util.*;
+import org.junit.jupiter.api.Test;
+
+/** JSON is written with single quotes here. */
+class RowsTest {
+    record Patch(int id, Optional<String> note) {}
+
+    static class Base {
+        @JsonProperty("user id")
+        long id;
+    }
+
+    static class User extends Base {
+        int age;
+        String bio = "none";
+    }
+
+    private static byte[] bytes(String json) {
+        return json.replace('\'', '"').getBytes(UTF_8);
+    }
+
+    private static String text(byte[] json) {
+        return json == null ? null : new String(json, UTF_8).replace('"', '\'');
+    }
+
+    /** Returns a value as it arrives after keyBy. */
+    private static Object sent(Object value) throws IOException {
+        return Types.ANY.asExact().decode(Types.ANY.asExact().encode(value));
+    }
+
+    private static String again(Class<?> type, String json) throws IOException {
+        return text(Rows.write(sent(Rows.of(type).decode(bytes(json)))));
+    }
+
+    private static void refuses(Class<?> type, String json, String cause) {
+        String message = assertThrows(IOException.class, () -> again(type, json), json).getMessage();
+        assertTrue(message.contains(cause), message);
+    }
+
+    private static Change<User> change(String json) throws IOException {
+        return new RowDeserializationSchema<>(new TypeHint<Change<User>>() {}).deserialize(bytes(json));
+    }
+
+    private static List<String> upserted(Object value, String key) throws IOException {
+        List<String> records = new ArrayList<>();
+        new RowEncoder(PostgresSink.builder().setUrl("u").setTable("t").setKey(key).build().toProto())
+                .encode(sent(value), record -> records.add(text(record.key()) + " " + text(record.value())));
+        return records;
+    }
+
+    @Test
+    void goldenRowsComeBack() throws Exception {
+        ObjectMapper plain = new ObjectMapper();
+        for (JsonNode row : GoldenRow.all()) {
+            for (Class<?> type : List.of(GoldenRow.class, Map.class)) {
+                byte[] written = Rows.write(sent(Rows.of(type).decode(plain.writeValueAsBytes(row))));
+                assertEquals(row, plain.readTree(written));
+                assertEquals(row, plain.readTree(Rows.join(Rows.split(written))));
+            }
+        }
+    }
+
+    @Test
+    void absentIsNotNull() throws Exception {
+        for (String row : List.of("{'id':1}", "{'id':1,'note':null}", "{'id':1,'note':'a'}")) {
+            assertEquals(row, again(Patch.class, row));
+        }
+    }
+
+    @Test
+    void decimalsAndOlderTimesKeepTheirDigits() throws Exception {
+        record Old(BigDecimal n, java.sql.Timestamp at, java.sql.Date day) {}
+
+        assertEquals("{'n':'0.12345678901234567890','at':'2026-03-29T00:30:00.000001Z','day':'2026-03-29'}",
+                again(Old.class, "{'n':0.12345678901234567890,'at':'2026-03-29 01:30:00.000001+01:00','day':'2026-03-29','other':[1]}"));
+    }
+
+    @Test
+    void nothingIsGuessed() {
+        Map.of("medium", "1.5", "tiny", "200", "big", "9223372036854775808", "instant", "1700000000", "local", "'2026-03-29T01:30:00Z'")
+                .forEach((column, value) -> refuses(GoldenRow.class, "{'id':1,'" + column + "':" + value + "}", "the column " + column));
+        refuses(GoldenRow.class, "{'id':1,'instant':'2026-03-29T01:30:00'}", "with an offset");
+        refuses(Patch.class, "{'id':null}", "null or absent");
+        refuses(Patch.class, "{}", "null or absent");
+        assertThrows(IOException.class, () -> Rows.rowOf(Tuple2.of(1, 2)));
+    }
+
+    @Test
+    void anotherSpellingIsNamed() throws Exception {
+        record Camel(Long userId) {}
+
+        @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
+        record Snake(Long userId) {}
+
+        @JsonIgnoreProperties("user_id")
+        record Both(Long userId) {}
+
+        refuses(Camel.class, "{'user_id':1}", "spells the column user_id as userId");
+        assertEquals("{'user_id':1}", again(Snake.class, "{'user_id':1}"));
+        assertEquals("`user_id` BIGINT", RowColumns.declaration(Snake.class));
+        assertEquals("{'userId':2}", again(Both.class, "{'user_id':1,'userId':2}"));
+    }
+
+    @Test
+    void columnsFollowTheFields() {
+        record Tree(DayOfWeek day, Optional<Instant> at, Map<String, Patch> patches, List<Tree> children) {}
+
+        assertEquals("`user id` BIGINT NOT NULL, `age` INT NOT NULL, `bio` STRING", RowColumns.declaration(User.class));
+        assertEquals("`day` STRING, `at` TIMESTAMP_LTZ, `patches` MAP<STRING, ROW<`id` INT NOT NULL, `note` STRING>>, "
+                + "`children` ARRAY<JSON>", RowColumns.declaration(Tree.class));
+        assertEquals("", RowColumns.declaration(Map.class));
+    }
+
+    @Test
+    void anAbsentColumnOfAChangeStaysAbsentUntilItIsSet() throws Exception {
+        Change<User> change = change("{'op':'u','after':{'user id':1,'age':2}}");
+        assertEquals(List.of("null {'age':2,'user id':1}"), upserted(change, "user id"));
+        change.after().bio = "new";
+        assertEquals(List.of("null {'age':2,'bio':'new','user id':1}"), upserted(change, "user id"));
+    }
+
+    @Test
+    void aChangeDeletesOnlyKeysThatWereSent() throws Exception {
+        String delete = "{'op':'d','key':{'user id':1},'before':{'user id':1},'after':null,'time':'2026-03-29T01:30:00Z'}";
+        assertEquals(delete, text(Rows.write(change(delete))));
+        assertEquals(List.of("{'user id':1} null"), upserted(change(delete), "user id"));
+        assertEquals(List.of("{'user id':1} null"), upserted(change("{'op':'d','key':{'user id':1}}"), "user id"));
+        assertThrows(IOException.class, () -> upserted(change(delete), "age"));
+
+        String update = "{'op':'u','before':{'user id':1,'age':%s},'after':{'user id':1,'age':3}}";
+        assertEquals(List.of("{'age':2} null", "null {'age':3,'user id':1}"), upserted(change(update.formatted(2)), "age"));
+        assertEquals(List.of("null {'age':3,'user id':1}"), upserted(change(update.formatted("null")), "age"));
+    }
+}
