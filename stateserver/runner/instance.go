@@ -77,7 +77,10 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 			if n := c.GetRecords().GetCount(); n > 0 && f.GetRecord() >= n {
 				return in.breaks("S10", errors.New("its failure names a record that the call does not have"))
 			}
-			return &chain.Failure{Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack()), NoRetry: f.GetNoRetry()}
+			return &chain.Failure{
+				Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack()),
+				NoRetry: f.GetNoRetry(), Unreadable: f.GetUnreadable(),
+			}
 		}
 		for i := 0; take != nil && i < len(parts); i++ {
 			if err := take(parts[i]); err != nil {

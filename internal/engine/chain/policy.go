@@ -169,6 +169,16 @@ type Failure struct {
 	Exception, Message, Stack string
 	// NoRetry is set if the policy of the step is to retry, but not after this exception.
 	NoRetry bool
+	// Unreadable is set if the row does not fit the type of its source.
+	Unreadable bool
+}
+
+// Unwrap returns a [*source.UnreadableError] for an unreadable row, and otherwise nil.
+func (f *Failure) Unwrap() error {
+	if !f.Unreadable {
+		return nil
+	}
+	return &source.UnreadableError{Reason: f.Message}
 }
 
 // Error implements error.

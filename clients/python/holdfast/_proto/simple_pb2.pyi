@@ -783,18 +783,20 @@ class Timers(_message.Message):
     def __init__(self, key_indexes: _Optional[_Iterable[int]] = ..., times: _Optional[_Iterable[int]] = ..., operations: _Optional[_Iterable[_Union[TimerOperation, str]]] = ..., names: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Failure(_message.Message):
-    __slots__ = ("record", "message", "exception", "stack", "no_retry")
+    __slots__ = ("record", "message", "exception", "stack", "no_retry", "unreadable")
     RECORD_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     EXCEPTION_FIELD_NUMBER: _ClassVar[int]
     STACK_FIELD_NUMBER: _ClassVar[int]
     NO_RETRY_FIELD_NUMBER: _ClassVar[int]
+    UNREADABLE_FIELD_NUMBER: _ClassVar[int]
     record: int
     message: str
     exception: str
     stack: str
     no_retry: bool
-    def __init__(self, record: _Optional[int] = ..., message: _Optional[str] = ..., exception: _Optional[str] = ..., stack: _Optional[str] = ..., no_retry: _Optional[bool] = ...) -> None: ...
+    unreadable: bool
+    def __init__(self, record: _Optional[int] = ..., message: _Optional[str] = ..., exception: _Optional[str] = ..., stack: _Optional[str] = ..., no_retry: _Optional[bool] = ..., unreadable: _Optional[bool] = ...) -> None: ...
 
 class DeliverRequest(_message.Message):
     __slots__ = ("job", "operator_uid", "failure", "rejections")

@@ -462,6 +462,7 @@ export interface Failure {
   exception: string;
   stack: string;
   noRetry: boolean;
+  unreadable: boolean;
 }
 
 export interface DeliverRequest {
@@ -6054,7 +6055,7 @@ export const Timers: MessageFns<Timers> = {
 };
 
 function createBaseFailure(): Failure {
-  return { record: 0, message: "", exception: "", stack: "", noRetry: false };
+  return { record: 0, message: "", exception: "", stack: "", noRetry: false, unreadable: false };
 }
 
 export const Failure: MessageFns<Failure> = {
@@ -6073,6 +6074,9 @@ export const Failure: MessageFns<Failure> = {
     }
     if (message.noRetry !== false) {
       writer.uint32(40).bool(message.noRetry);
+    }
+    if (message.unreadable !== false) {
+      writer.uint32(48).bool(message.unreadable);
     }
     return writer;
   },
@@ -6130,6 +6134,14 @@ export const Failure: MessageFns<Failure> = {
             message.noRetry = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.unreadable = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6152,6 +6164,7 @@ export const Failure: MessageFns<Failure> = {
     message.exception = object.exception ?? "";
     message.stack = object.stack ?? "";
     message.noRetry = object.noRetry ?? false;
+    message.unreadable = object.unreadable ?? false;
     return message;
   },
 };

@@ -4065,7 +4065,9 @@ type Failure struct {
 	Exception string `protobuf:"bytes,3,opt,name=exception,proto3" json:"exception,omitempty"`
 	Stack     string `protobuf:"bytes,4,opt,name=stack,proto3" json:"stack,omitempty"`
 	// The policy of the step is to retry, but not after this exception: the policy of the job applies.
-	NoRetry       bool `protobuf:"varint,5,opt,name=no_retry,json=noRetry,proto3" json:"no_retry,omitempty"`
+	NoRetry bool `protobuf:"varint,5,opt,name=no_retry,json=noRetry,proto3" json:"no_retry,omitempty"`
+	// The record is a row that does not fit the type of its source, so every attempt would fail on it (S23).
+	Unreadable    bool `protobuf:"varint,6,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4131,6 +4133,13 @@ func (x *Failure) GetStack() string {
 func (x *Failure) GetNoRetry() bool {
 	if x != nil {
 		return x.NoRetry
+	}
+	return false
+}
+
+func (x *Failure) GetUnreadable() bool {
+	if x != nil {
+		return x.Unreadable
 	}
 	return false
 }
@@ -4690,13 +4699,16 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\x0e2\".holdfast.simple.v1.TimerOperationR\n" +
 	"operations\x120\n" +
-	"\x05names\x18\x04 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x05names\"\x8a\x01\n" +
+	"\x05names\x18\x04 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x05names\"\xaa\x01\n" +
 	"\aFailure\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1c\n" +
 	"\texception\x18\x03 \x01(\tR\texception\x12\x14\n" +
 	"\x05stack\x18\x04 \x01(\tR\x05stack\x12\x19\n" +
-	"\bno_retry\x18\x05 \x01(\bR\anoRetry\"\x9e\x01\n" +
+	"\bno_retry\x18\x05 \x01(\bR\anoRetry\x12\x1e\n" +
+	"\n" +
+	"unreadable\x18\x06 \x01(\bR\n" +
+	"unreadable\"\x9e\x01\n" +
 	"\x0eDeliverRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x18\n" +

@@ -39,7 +39,7 @@ public final class ChangeRows {
         event.values().removeIf(NULL::equals);
         int index = OPS.indexOf(event.getOrDefault("op", NULL));
         if (index < 0) {
-            throw new IOException("a change needs the op c, u, d or r: read it with Formats.debezium, or use another class than Change");
+            throw new Rows.MismatchException("a Change needs the op c, u, d or r: use Formats.debezium, or another class", null);
         }
         Change.Op op = Change.Op.values()[index];
         Map<String, String> before = Rows.split(event.getOrDefault("before", "{}"));

@@ -37,7 +37,8 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         }
     }
 
-    private static final MethodDescriptor<RunRequest, RunResponse> RUN = method("SimpleService/Run", RunRequest.parser(), RunResponse.parser());
+    private static final MethodDescriptor<RunRequest, RunResponse> RUN =
+            method("SimpleService/Run", RunRequest.parser(), RunResponse.parser());
     private static final Set<Status.Code> REFUSALS =
             Set.of(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
     private static final int CLOSE_SECONDS = 5;
@@ -212,7 +213,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             e.printStackTrace(new PrintWriter(stack));
             send(RunRequest.newBuilder().setAnswer(Answer.newBuilder().setId(c.getId()).setFailure(Failure.newBuilder()
                     .setNoRetry(task.node.declines(e)).setRecord(task.batch.index).setException(e.getClass().getName())
-                    .setStack(cut(stack.toString()))
+                    .setStack(cut(stack.toString())).setUnreadable(e instanceof Rows.MismatchException)
                     .setMessage(cut(Objects.requireNonNullElse(e.getMessage(), e.toString()))))));
         }
         if (c.getKind() == CallKind.CALL_KIND_CLOSE) {

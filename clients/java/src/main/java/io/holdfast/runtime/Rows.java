@@ -22,6 +22,13 @@ import java.util.stream.Collectors;
 
 /** Converts between values and rows (docs/formats.md). A field of the type Optional is null exactly if it is absent from the row. */
 public final class Rows {
+    /** Says that a row does not fit the type that it is read as. */
+    static final class MismatchException extends IOException {
+        MismatchException(String message, Throwable cause) {
+            super(message, cause);
+        }
+    }
+
     /** Refuses customer_id for a field customerId, which would otherwise stay null unnoticed. Other unknown columns are skipped. */
     private static final class OtherSpellings extends DeserializationProblemHandler {
         @Override
@@ -92,7 +99,7 @@ public final class Rows {
                     .collect(Collectors.joining("."));
             String reason = String.valueOf(e.getOriginalMessage()).contains("FAIL_ON_NULL_FOR_PRIMITIVES")
                     ? "it is null or absent, but its field has a primitive type" : e.getOriginalMessage();
-            throw new IOException((column.isEmpty() ? "the row" : "the column " + column) + " does not match the type "
+            throw new MismatchException((column.isEmpty() ? "the row" : "the column " + column) + " does not match the type "
                     + reader.getValueType().getRawClass().getSimpleName() + ": " + reason, e);
         }
     }

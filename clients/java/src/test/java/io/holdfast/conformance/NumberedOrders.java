@@ -29,6 +29,7 @@ public final class NumberedOrders {
                 .setPassword("${env:HOLDFAST_SECRET_PG}").build()).uid("table");
         Format parquet = Formats.parquet().withColumns("id BIGINT, customer_id BIGINT, amount DECIMAL(12,2), number BIGINT");
         numbered.sinkTo(FileSink.<Row>of(System.getenv("LAKE"), parquet).withRolloverInterval(Duration.ofMillis(300))).uid("files");
+        numbered.sinkCommitted(batch -> { }).uid("own"); // the test waits for every sink after each kill, so delivery must resume
         env.execute("numbered");
     }
 }

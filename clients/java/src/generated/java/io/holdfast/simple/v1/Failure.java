@@ -109,6 +109,18 @@ public  final class Failure extends
   private void clearNoRetry() {
     noRetry_ = false;
   }
+  public static final int UNREADABLE_FIELD_NUMBER = 6;
+  private boolean unreadable_;
+  @java.lang.Override
+  public boolean getUnreadable() {
+    return unreadable_;
+  }
+  private void setUnreadable(boolean value) {
+    unreadable_ = value;
+  }
+  private void clearUnreadable() {
+    unreadable_ = false;
+  }
   public static io.holdfast.simple.v1.Failure parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -302,6 +314,20 @@ public  final class Failure extends
       instance.clearNoRetry();
       return this;
     }
+    @java.lang.Override
+    public boolean getUnreadable() {
+      return instance.getUnreadable();
+    }
+    public Builder setUnreadable(boolean value) {
+      copyOnWrite();
+      instance.setUnreadable(value);
+      return this;
+    }
+    public Builder clearUnreadable() {
+      copyOnWrite();
+      instance.clearUnreadable();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -322,10 +348,11 @@ public  final class Failure extends
             "exception_",
             "stack_",
             "noRetry_",
+            "unreadable_",
           };
           java.lang.String info =
-              "\u0000\u0005\u0000\u0000\u0001\u0005\u0005\u0000\u0000\u0000\u0001\u000b\u0002\u0208" +
-              "\u0003\u0208\u0004\u0208\u0005\u0007";
+              "\u0000\u0006\u0000\u0000\u0001\u0006\u0006\u0000\u0000\u0000\u0001\u000b\u0002\u0208" +
+              "\u0003\u0208\u0004\u0208\u0005\u0007\u0006\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

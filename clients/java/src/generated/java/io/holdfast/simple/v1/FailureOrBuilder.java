@@ -17,4 +17,5 @@ public interface FailureOrBuilder extends
   com.google.protobuf.ByteString
       getStackBytes();
   boolean getNoRetry();
+  boolean getUnreadable();
 }
