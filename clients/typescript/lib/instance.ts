@@ -14,7 +14,7 @@ import {
   type Rejection,
   TimerOperation,
 } from "./generated/simple.js"
-import { declines, type RecordErrorAction } from "./policies.js"
+import { declines, type RecordErrorAction, UnreadableRow } from "./policies.js"
 import { References } from "./references.js"
 import { checkSize, Reply } from "./reply.js"
 import { type Declarations, isKeyed, specs, Table } from "./state.js"
@@ -162,7 +162,9 @@ export class Instance implements Context<unknown> {
       const error = thrown instanceof Error ? thrown : new Error(inspect(thrown))
       const [exception, message, stack] = [error.name, error.message, error.stack].map((text) => String(text).slice(0, 8192))
       const noRetry = declines(this.work.policy ?? this.work.jobPolicy, thrown)
-      return [Answer.fromPartial({ id: call.id, failure: { record: Math.max(this.row, 0), exception, message, stack, noRetry } })]
+      const unreadable = thrown instanceof UnreadableRow
+      const failure = { record: Math.max(this.row, 0), exception, message, stack, noRetry, unreadable }
+      return [Answer.fromPartial({ id: call.id, failure })]
     } finally {
       this.row = -1
     }

@@ -43,6 +43,9 @@ export function recordErrors(action?: RecordErrorAction): DeepPartial<RecordErro
   }
 }
 
+/** A row does not fit the type of its source, so no retry or restart can help (rule S23). */
+export class UnreadableRow extends TypeError {}
+
 /** Reports whether a policy is a retry that is not meant for this error. A test that throws counts as no. */
 export function declines(action: RecordErrorAction | undefined, error: unknown): boolean {
   try {

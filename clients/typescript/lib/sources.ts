@@ -6,6 +6,7 @@ import { propertiesOf, type SourceFormat } from "./formats.js"
 import { behind, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
 import type { Instance } from "./instance.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
+import { UnreadableRow } from "./policies.js"
 import { Stream, valuesOf } from "./stream.js"
 
 /** Says how a source derives event time; durations are in ms. docs/time.md explains them. */
@@ -52,11 +53,19 @@ function timed<T>(values: Tap<T>, { timestamp }: EventTime<T> = {}): Stream<T> {
   return new Stream([next], values.given as Codec<T> | undefined)
 }
 
+function readRow<T>(codec: Codec<T>, data: Buffer): T {
+  try {
+    return decode(codec, data)
+  } catch (cause) {
+    throw new UnreadableRow(`the row does not fit the type of its source: ${(cause as Error).message}`, { cause })
+  }
+}
+
 /** Gives the rows of a source to the functions after it, without tombstones. */
 function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   const read = (at: Instance, tap: Tap<T>) => {
     const data = at.cells.values.bytes(at.row)
-    return data ? tap.put(decode(codec, data), at) : undefined
+    return data ? tap.put(readRow(codec, data), at) : undefined
   }
   return behind(source, read, codec)
 }
@@ -114,7 +123,7 @@ export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTi
   const { column, timestamp, ...strategy } = options.eventTime ?? {}
   const ordered = Object.values(strategy).some((option) => option !== undefined)
   const connectorSource = { ...fileSource(options, column), watermarks: ordered ? watermarks(strategy) : undefined }
-  return timed(valuesOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), options.format.codec), { timestamp })
+  return timed(rowsOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), options.format.codec), { timestamp })
 }
 
 /** Returns the values that your own function reads page by page. They travel in the codec `format`, by default `structured()`. */

@@ -92,6 +92,11 @@ describe("connectors", { concurrency: 4 }, () => {
     await assert.rejects(collect(orders), { exitStatus: 78, message: /input line 2.*amount/ })
   })
 
+  test("an integer that a number cannot hold ends the program with its place", async () => {
+    const rows = hf.fromFiles({ path: directory("id\n9007199254740993\n"), format: hf.csv(hf.row({ id: hf.integer })) })
+    await assert.rejects(collect(rows), { exitStatus: 78, message: /input line 2.*field id.*int64/ })
+  })
+
   test("a bounded job logs its progress", async () => {
     let shown = false
     const info = (text: string) => {
