@@ -1,10 +1,10 @@
 package coordinator
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -23,6 +23,9 @@ func FileBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
+// goldenRatio mixes the bits of a hash by multiplication.
+const goldenRatio = 0x9e3779b97f4a7c15
+
 // keeperOf returns the node that keeps a standby copy of a subtask's files, or "". The choice does not depend on the job's id, so that a
 // new version finds the same keepers.
 func (m *Machine) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
@@ -30,13 +33,12 @@ func (m *Machine) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (k
 	if host == "" || !ref.Job.Spec.Checkpoint.GetIncremental() || FileBytes(handles) <= KeeperBytes {
 		return ""
 	}
-	best := uint64(0)
+	best, subtask := uint64(0), xxhash.Sum64String(fmt.Sprint(ref.Job.Spec.Name, "/", ref.Vertex.OperatorUid, "/", ref.Subtask.Index))
 	for _, n := range m.nodes {
 		if n.NodeId == host || !slices.Contains(n.StateBackends, RocksDBBackend) {
 			continue
 		}
-		sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d/%s", ref.Job.Spec.Name, ref.Vertex.OperatorUid, ref.Subtask.Index, n.NodeId))
-		if weight := binary.BigEndian.Uint64(sum[:]); weight >= best {
+		if weight := (subtask ^ xxhash.Sum64String(n.NodeId)) * goldenRatio; weight >= best {
 			keeper, best = n.NodeId, weight
 		}
 	}
