@@ -153,6 +153,21 @@ func (c *visited) nodesWith(want int, metric string, above float64) {
 	})
 }
 
+// savepoint checks that a savepoint has all keys, and that a host which does not lead has written its part.
+func (c *visited) savepoint() {
+	c.t.Helper()
+	subtasks, leader := c.MustDescribe(visitedJob).Subtasks, c.Leader()
+	path := c.Savepoint(visitedJob, c.CheckpointDir("savepoints"))
+	if counts, err := c.SnapshotCounts(0, path, "visitor", "count"); err != nil || len(counts) != visitedSplits*visitedKeys {
+		c.t.Errorf("the savepoint has %d keys, %v", len(counts), err)
+	}
+	last := len(subtasks) - 1
+	host, stayed := c.NodeIndex(subtasks[last].NodeId), c.MustDescribe(visitedJob).Subtasks[last].NodeId == subtasks[last].NodeId
+	if stayed && c.Leader() == leader && (!strings.Contains(c.Log(host), path) || strings.Contains(c.Log(leader.Index), "so the leader writes it")) {
+		c.t.Errorf("node %d has not written its part of %s", host, path)
+	}
+}
+
 func (c *visited) tables() []string {
 	paths, err := filepath.Glob(harness.LocalDir(c.CheckpointDir("jobs")) + "/*/shared/*")
 	require.NoError(c.t, err)
@@ -168,6 +183,7 @@ func TestLargeState_Generations(t *testing.T) {
 	c.Kill(host)
 	c.round()
 	c.Start(host)
+	c.savepoint()
 	rescale := func(to uint32) {
 		c.replace(fmt.Sprint("a rescale to ", to), func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
 			_, err := jobs.Rescale(ctx, &holdfastv1.RescaleRequest{Job: visitedJob, Parallelism: to})
@@ -175,6 +191,7 @@ func TestLargeState_Generations(t *testing.T) {
 		})
 	}
 	rescale(3)
+	c.savepoint()
 	c.replace("a version that rebuilds one state", func(context.Context, holdfastv1.JobServiceClient) error {
 		c.start(true)
 		return nil
@@ -184,10 +201,6 @@ func TestLargeState_Generations(t *testing.T) {
 		_, err := jobs.Rollback(ctx, &holdfastv1.RollbackRequest{Job: visitedJob, Generation: 1, FromTakeOver: true})
 		return err
 	})
-	counts, err := c.SnapshotCounts(0, c.Savepoint(visitedJob, c.CheckpointDir("savepoints")), "visitor", "count")
-	if err != nil || len(counts) != visitedSplits*visitedKeys {
-		t.Errorf("the savepoint has %d keys, %v", len(counts), err)
-	}
 	require.NoError(t, c.Cancel(visitedJob))
 	c.nodesWith(0, "state_local_bytes", 0)
 	c.Until("the deletion of all files", func() error {

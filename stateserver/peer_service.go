@@ -55,6 +55,11 @@ func (p *peerService) ReadFile(_ context.Context, r *internalv1.ReadFileRequest)
 	return hosting.ReadFile(p.s.disk.copies, r)
 }
 
+// WriteKeyedState implements internalv1.PeerServiceServer.
+func (p *peerService) WriteKeyedState(r *internalv1.WriteKeyedStateRequest, stream internalv1.PeerService_WriteKeyedStateServer) error {
+	return p.s.states.WriteKeyedState(r, stream)
+}
+
 // Exchange implements internalv1.PeerServiceServer.
 func (p *peerService) Exchange(stream internalv1.PeerService_ExchangeServer) error {
 	return p.s.exchange.Serve(stream)

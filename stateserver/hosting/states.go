@@ -28,6 +28,7 @@ type Node interface {
 	// Read and WaitApplied are of what the log has made here so far.
 	Read(fn func(m *coordinator.Machine, k *keyed.Store))
 	WaitApplied(ctx context.Context, index uint64) error
+	AppliedIndex() uint64
 	// Do and Begin put a command into the log; the function that Begin returns waits for the answer.
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Begin(ctx context.Context, c *internalv1.Command) (wait func() (*internalv1.CommandResult, uint64, *holdfastv1.Error))

@@ -402,7 +402,7 @@ func (d *Draft) writeOperator(ctx context.Context, to Target, o *draftOperator) 
 		subtasks[i] = &holdfastv1.SubtaskSnapshot{Index: uint32(i)}
 	}
 	if len(o.Operator.States) > 0 {
-		name := canonicalFile{op: o.Operator}.name(int(o.number))
+		name := fileName(o.Operator, int(o.number), 0)
 		h, err := storage.PutHandle(ctx, to.Files, name, to.Inline, to.Retry, func(w io.Writer) error { return d.writeKeyed(ctx, w, o) })
 		if err != nil {
 			return err

@@ -183,7 +183,7 @@ func (d *Draft) writeUnkeyed(ctx context.Context, to Target, o *draftOperator, s
 			}
 			continue
 		}
-		name := canonicalFile{op: o.Operator, index: i}.name(int(o.number)) + operatorStateSuffix
+		name := fileName(o.Operator, int(o.number), i) + operatorStateSuffix
 		h, err := storage.PutHandle(ctx, to.Files, name, to.Inline, to.Retry, func(w io.Writer) error {
 			_, err := w.Write(packed)
 			return err

@@ -23,10 +23,11 @@ type nativeKey struct {
 // native reads a snapshot of a backend's own, state by state. As long as states are
 // asked for in the order in which they are in it, it is read once.
 type native struct {
-	open func() (backend.Entries, error)
-	es   backend.Entries // nil: not open
-	have bool            // the entry of es is still to be given
-	past uint32          // every state below is behind es
+	open  func() (backend.Entries, error)
+	es    backend.Entries // nil: not open
+	have  bool            // the entry of es is still to be given
+	ended bool            // es has no more entries
+	past  uint32          // every state below is behind es
 	// meter is told of every entry: a subtask may skip those of others for minutes.
 	meter *storage.Meter
 }
@@ -107,7 +108,7 @@ func (n *native) state(id, start, end uint32) (backend.Entries, error) {
 		if err != nil {
 			return nil, err
 		}
-		n.es, n.have = es, false
+		n.es, n.have, n.ended = es, false, false
 	}
 	n.past = id + 1
 	return &nativeState{n: n, id: id, start: start, end: end}, nil
@@ -131,7 +132,7 @@ type nativeState struct {
 // Next implements [backend.Entries].
 func (s *nativeState) Next() bool {
 	for {
-		if !s.n.have && !s.n.es.Next() {
+		if s.n.ended = s.n.ended || !s.n.have && !s.n.es.Next(); s.n.ended {
 			return false
 		}
 		s.n.have = false

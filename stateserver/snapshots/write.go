@@ -5,21 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
-	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// writers is how many files of a snapshot are written at a time.
+// writers is how many files of a snapshot one node writes at a time.
 const writers = 2
 
 // Source returns the entries of one subtask in a checkpoint. It may be called several times for the same subtask.
@@ -68,30 +65,19 @@ func WriteCanonical(ctx context.Context, to Target, snap *coordinator.Snapshot, 
 			if unkeyed {
 				g.Go(func() (err error) {
 					f := operatorStateFile{op: op.Operator, subtask: v.Subtasks[i], src: src}
-					s.OperatorState, err = f.put(gctx, to, join(to.Dir, canonicalFile{op: op.Operator, index: i}.name(number)))
+					s.OperatorState, err = f.put(gctx, to, join(to.Dir, fileName(op.Operator, number, i)))
 					if err != nil {
 						return fmt.Errorf("the operator state of subtask %d of operator %q: %w", i, op.Operator.Uid, err)
 					}
 					return nil
 				})
 			}
-			if s.KeyGroupStart == s.KeyGroupEnd {
-				continue
-			}
-			g.Go(func() error {
-				f := canonicalFile{op: op.Operator, ids: statesOf(v, op.Operator.Uid), v: v, index: i, src: src}
-				h, err := storage.PutHandle(gctx, to.Files, join(to.Dir, f.name(number)), to.Inline, to.Retry, func(w io.Writer) error { return f.write(gctx, w) })
-				if err != nil {
-					return fmt.Errorf("the state of subtask %d of operator %q: %w", i, op.Operator.Uid, err)
-				}
-				s.Snapshots = []*holdfastv1.StateSnapshot{{
-					Format: CanonicalFormat, Files: []*holdfastv1.SnapshotFile{{Name: "state", Handle: h.Proto()}}, Divided: f.divided,
-				}}
-				return nil
-			})
 		}
 	}
 	if err := g.Wait(); err != nil {
+		return err
+	}
+	if err := addKeyed(ctx, to, snap, src, m); err != nil {
 		return err
 	}
 	if err := forInFlight(snap, func(st coordinator.SubtaskRange, _ *holdfastv1.StateHandle) error {
@@ -135,68 +121,18 @@ func join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// canonicalFile is the file of one subtask of an operator.
-type canonicalFile struct {
-	op    *holdfastv1.Operator
-	ids   []*holdfastv1.StateId
-	v     *coordinator.SnapshotVertex
-	index int
-	src   Source
-	// divided: write met lists or maps that are kept by entry.
-	divided bool
-}
-
 // maxUIDInName leaves the name of a file readable.
 const maxUIDInName = 64
 
-// name tells operators apart by their place, and people by their uid.
-func (f canonicalFile) name(operator int) string {
+// fileName tells operators apart by their place, and people by their uid.
+func fileName(op *holdfastv1.Operator, operator, subtask int) string {
 	uid := strings.Map(func(r rune) rune {
 		if r == ' ' {
 			return '_'
 		}
 		return r
-	}, f.op.Uid)
-	return fmt.Sprintf("%d-%d-%s", operator, f.index, uid[:min(len(uid), maxUIDInName)])
-}
-
-// write writes the states of the operator, in the order of their numbers.
-func (f *canonicalFile) write(ctx context.Context, w io.Writer) (err error) {
-	r := f.v.Subtasks[f.index]
-	h := &holdfastv1.SnapshotHeader{OperatorUid: f.op.Uid, MaxParallelism: f.v.KeyGroups, KeyGroupStart: r.Start, KeyGroupEnd: r.End}
-	place := map[uint32]int{}
-	for i, id := range f.ids {
-		d := slices.IndexFunc(f.op.States, func(d *holdfastv1.StateDescriptor) bool { return d.Name == id.StateName })
-		h.States = append(h.States, &holdfastv1.SnapshotState{State: f.op.States[d]})
-		place[id.Id] = i
-	}
-	c, err := canonical.NewWriter(w, h)
-	if err != nil {
-		return err
-	}
-	es, err := f.src.Entries(ctx, r, f.v.Spaces[f.index])
-	if err != nil {
-		return forGood(err)
-	}
-	defer func() { err = errors.Join(err, es.Close()) }()
-	for es.Next() {
-		e := es.Entry()
-		i, mine := place[e.StateID]
-		if !mine {
-			continue
-		}
-		if err := c.Add(i, e.KeyGroup, e.Key, e.Value); err != nil {
-			return err
-		}
-		f.divided = f.divided || keyedstate.IsRow(e.Key)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-	if err := es.Err(); err != nil {
-		return forGood(err)
-	}
-	return c.Close()
+	}, op.Uid)
+	return fmt.Sprintf("%d-%d-%s", operator, subtask, uid[:min(len(uid), maxUIDInName)])
 }
 
 // forGood marks an error that reading again does not mend.

@@ -2458,11 +2458,136 @@ func (x *ReadFileResponse) GetData() []byte {
 	return nil
 }
 
+// WriteKeyedStateRequest names a subtask in a completed checkpoint.
+type WriteKeyedStateRequest struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	JobId        string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	SubtaskId    uint64                 `protobuf:"varint,3,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
+	// The savepoint's own directory.
+	Url string `protobuf:"bytes,4,opt,name=url,proto3" json:"url,omitempty"`
+	// The checkpoint is complete once this entry is applied.
+	AppliedIndex  uint64 `protobuf:"varint,5,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteKeyedStateRequest) Reset() {
+	*x = WriteKeyedStateRequest{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteKeyedStateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteKeyedStateRequest) ProtoMessage() {}
+
+func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteKeyedStateRequest.ProtoReflect.Descriptor instead.
+func (*WriteKeyedStateRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *WriteKeyedStateRequest) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *WriteKeyedStateRequest) GetCheckpointId() uint64 {
+	if x != nil {
+		return x.CheckpointId
+	}
+	return 0
+}
+
+func (x *WriteKeyedStateRequest) GetSubtaskId() uint64 {
+	if x != nil {
+		return x.SubtaskId
+	}
+	return 0
+}
+
+func (x *WriteKeyedStateRequest) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *WriteKeyedStateRequest) GetAppliedIndex() uint64 {
+	if x != nil {
+		return x.AppliedIndex
+	}
+	return 0
+}
+
+// WriteKeyedStateResponse is a sign of life, or the result.
+type WriteKeyedStateResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What was written, by the uid of the operator.
+	Snapshots     map[string]*v1.StateSnapshot `protobuf:"bytes,1,rep,name=snapshots,proto3" json:"snapshots,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteKeyedStateResponse) Reset() {
+	*x = WriteKeyedStateResponse{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteKeyedStateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteKeyedStateResponse) ProtoMessage() {}
+
+func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteKeyedStateResponse.ProtoReflect.Descriptor instead.
+func (*WriteKeyedStateResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *WriteKeyedStateResponse) GetSnapshots() map[string]*v1.StateSnapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
 var File_holdfast_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/operator.proto\"]\n" +
+	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"]\n" +
 	"\vJoinRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -2647,14 +2772,27 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x06offset\x18\x02 \x01(\x03R\x06offset\x12\x16\n" +
 	"\x06length\x18\x03 \x01(\rR\x06length\"&\n" +
 	"\x10ReadFileResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data2\x82\t\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xaa\x01\n" +
+	"\x16WriteKeyedStateRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12#\n" +
+	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12\x1d\n" +
+	"\n" +
+	"subtask_id\x18\x03 \x01(\x04R\tsubtaskId\x12\x10\n" +
+	"\x03url\x18\x04 \x01(\tR\x03url\x12#\n" +
+	"\rapplied_index\x18\x05 \x01(\x04R\fappliedIndex\"\xcf\x01\n" +
+	"\x17WriteKeyedStateResponse\x12Z\n" +
+	"\tsnapshots\x18\x01 \x03(\v2<.holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntryR\tsnapshots\x1aX\n" +
+	"\x0eSnapshotsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x012\xf4\t\n" +
 	"\vPeerService\x12Z\n" +
 	"\aPropose\x12$.holdfast.internal.v1.ProposeRequest\x1a%.holdfast.internal.v1.ProposeResponse(\x010\x01\x12h\n" +
 	"\rReportStreams\x12*.holdfast.internal.v1.ReportStreamsRequest\x1a+.holdfast.internal.v1.ReportStreamsResponse\x12\\\n" +
 	"\tStateHash\x12&.holdfast.internal.v1.StateHashRequest\x1a'.holdfast.internal.v1.StateHashResponse\x12\\\n" +
 	"\tReadIndex\x12&.holdfast.internal.v1.ReadIndexRequest\x1a'.holdfast.internal.v1.ReadIndexResponse\x12\\\n" +
 	"\tReadState\x12&.holdfast.internal.v1.ReadStateRequest\x1a'.holdfast.internal.v1.ReadStateResponse\x12Y\n" +
-	"\bReadFile\x12%.holdfast.internal.v1.ReadFileRequest\x1a&.holdfast.internal.v1.ReadFileResponse\x12k\n" +
+	"\bReadFile\x12%.holdfast.internal.v1.ReadFileRequest\x1a&.holdfast.internal.v1.ReadFileResponse\x12p\n" +
+	"\x0fWriteKeyedState\x12,.holdfast.internal.v1.WriteKeyedStateRequest\x1a-.holdfast.internal.v1.WriteKeyedStateResponse0\x01\x12k\n" +
 	"\x0eCheckDirectory\x12+.holdfast.internal.v1.CheckDirectoryRequest\x1a,.holdfast.internal.v1.CheckDirectoryResponse\x12b\n" +
 	"\vFindOffsets\x12(.holdfast.internal.v1.FindOffsetsRequest\x1a).holdfast.internal.v1.FindOffsetsResponse\x12Y\n" +
 	"\bExchange\x12#.holdfast.internal.v1.ExchangeFrame\x1a$.holdfast.internal.v1.ExchangeAnswer(\x010\x01\x12M\n" +
@@ -2674,106 +2812,114 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
-	(*JoinRequest)(nil),            // 0: holdfast.internal.v1.JoinRequest
-	(*JoinResponse)(nil),           // 1: holdfast.internal.v1.JoinResponse
-	(*AddAgentRequest)(nil),        // 2: holdfast.internal.v1.AddAgentRequest
-	(*AddAgentResponse)(nil),       // 3: holdfast.internal.v1.AddAgentResponse
-	(*RemoveAgentRequest)(nil),     // 4: holdfast.internal.v1.RemoveAgentRequest
-	(*RemoveAgentResponse)(nil),    // 5: holdfast.internal.v1.RemoveAgentResponse
-	(*ExchangeFrame)(nil),          // 6: holdfast.internal.v1.ExchangeFrame
-	(*ExchangeWatermark)(nil),      // 7: holdfast.internal.v1.ExchangeWatermark
-	(*ExchangeRecords)(nil),        // 8: holdfast.internal.v1.ExchangeRecords
-	(*ExchangeAnswer)(nil),         // 9: holdfast.internal.v1.ExchangeAnswer
-	(*ProposeRequest)(nil),         // 10: holdfast.internal.v1.ProposeRequest
-	(*ProposeResponse)(nil),        // 11: holdfast.internal.v1.ProposeResponse
-	(*ReportStreamsRequest)(nil),   // 12: holdfast.internal.v1.ReportStreamsRequest
-	(*RecordInHand)(nil),           // 13: holdfast.internal.v1.RecordInHand
-	(*OperatorStream)(nil),         // 14: holdfast.internal.v1.OperatorStream
-	(*StreamTransfer)(nil),         // 15: holdfast.internal.v1.StreamTransfer
-	(*StreamAlignment)(nil),        // 16: holdfast.internal.v1.StreamAlignment
-	(*SlowestSource)(nil),          // 17: holdfast.internal.v1.SlowestSource
-	(*StreamFlow)(nil),             // 18: holdfast.internal.v1.StreamFlow
-	(*ReportStreamsResponse)(nil),  // 19: holdfast.internal.v1.ReportStreamsResponse
-	(*StreamAgent)(nil),            // 20: holdfast.internal.v1.StreamAgent
-	(*StreamMove)(nil),             // 21: holdfast.internal.v1.StreamMove
-	(*StateHashRequest)(nil),       // 22: holdfast.internal.v1.StateHashRequest
-	(*StateHashResponse)(nil),      // 23: holdfast.internal.v1.StateHashResponse
-	(*ReadIndexRequest)(nil),       // 24: holdfast.internal.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),      // 25: holdfast.internal.v1.ReadIndexResponse
-	(*ReadStateRequest)(nil),       // 26: holdfast.internal.v1.ReadStateRequest
-	(*StatePage)(nil),              // 27: holdfast.internal.v1.StatePage
-	(*ReadStateResponse)(nil),      // 28: holdfast.internal.v1.ReadStateResponse
-	(*StateRow)(nil),               // 29: holdfast.internal.v1.StateRow
-	(*CheckDirectoryRequest)(nil),  // 30: holdfast.internal.v1.CheckDirectoryRequest
-	(*CheckDirectoryResponse)(nil), // 31: holdfast.internal.v1.CheckDirectoryResponse
-	(*FindOffsetsRequest)(nil),     // 32: holdfast.internal.v1.FindOffsetsRequest
-	(*FindOffsetsResponse)(nil),    // 33: holdfast.internal.v1.FindOffsetsResponse
-	(*MemoryWarning)(nil),          // 34: holdfast.internal.v1.MemoryWarning
-	(*ReadFileRequest)(nil),        // 35: holdfast.internal.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),       // 36: holdfast.internal.v1.ReadFileResponse
-	(*v1.OutputBatch)(nil),         // 37: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),          // 38: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),               // 39: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),         // 40: holdfast.v1.RecordPlace
-	(*v1.StateTransfer)(nil),       // 41: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),         // 42: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),          // 43: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),         // 44: holdfast.v1.SplitsFound
+	(*JoinRequest)(nil),             // 0: holdfast.internal.v1.JoinRequest
+	(*JoinResponse)(nil),            // 1: holdfast.internal.v1.JoinResponse
+	(*AddAgentRequest)(nil),         // 2: holdfast.internal.v1.AddAgentRequest
+	(*AddAgentResponse)(nil),        // 3: holdfast.internal.v1.AddAgentResponse
+	(*RemoveAgentRequest)(nil),      // 4: holdfast.internal.v1.RemoveAgentRequest
+	(*RemoveAgentResponse)(nil),     // 5: holdfast.internal.v1.RemoveAgentResponse
+	(*ExchangeFrame)(nil),           // 6: holdfast.internal.v1.ExchangeFrame
+	(*ExchangeWatermark)(nil),       // 7: holdfast.internal.v1.ExchangeWatermark
+	(*ExchangeRecords)(nil),         // 8: holdfast.internal.v1.ExchangeRecords
+	(*ExchangeAnswer)(nil),          // 9: holdfast.internal.v1.ExchangeAnswer
+	(*ProposeRequest)(nil),          // 10: holdfast.internal.v1.ProposeRequest
+	(*ProposeResponse)(nil),         // 11: holdfast.internal.v1.ProposeResponse
+	(*ReportStreamsRequest)(nil),    // 12: holdfast.internal.v1.ReportStreamsRequest
+	(*RecordInHand)(nil),            // 13: holdfast.internal.v1.RecordInHand
+	(*OperatorStream)(nil),          // 14: holdfast.internal.v1.OperatorStream
+	(*StreamTransfer)(nil),          // 15: holdfast.internal.v1.StreamTransfer
+	(*StreamAlignment)(nil),         // 16: holdfast.internal.v1.StreamAlignment
+	(*SlowestSource)(nil),           // 17: holdfast.internal.v1.SlowestSource
+	(*StreamFlow)(nil),              // 18: holdfast.internal.v1.StreamFlow
+	(*ReportStreamsResponse)(nil),   // 19: holdfast.internal.v1.ReportStreamsResponse
+	(*StreamAgent)(nil),             // 20: holdfast.internal.v1.StreamAgent
+	(*StreamMove)(nil),              // 21: holdfast.internal.v1.StreamMove
+	(*StateHashRequest)(nil),        // 22: holdfast.internal.v1.StateHashRequest
+	(*StateHashResponse)(nil),       // 23: holdfast.internal.v1.StateHashResponse
+	(*ReadIndexRequest)(nil),        // 24: holdfast.internal.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),       // 25: holdfast.internal.v1.ReadIndexResponse
+	(*ReadStateRequest)(nil),        // 26: holdfast.internal.v1.ReadStateRequest
+	(*StatePage)(nil),               // 27: holdfast.internal.v1.StatePage
+	(*ReadStateResponse)(nil),       // 28: holdfast.internal.v1.ReadStateResponse
+	(*StateRow)(nil),                // 29: holdfast.internal.v1.StateRow
+	(*CheckDirectoryRequest)(nil),   // 30: holdfast.internal.v1.CheckDirectoryRequest
+	(*CheckDirectoryResponse)(nil),  // 31: holdfast.internal.v1.CheckDirectoryResponse
+	(*FindOffsetsRequest)(nil),      // 32: holdfast.internal.v1.FindOffsetsRequest
+	(*FindOffsetsResponse)(nil),     // 33: holdfast.internal.v1.FindOffsetsResponse
+	(*MemoryWarning)(nil),           // 34: holdfast.internal.v1.MemoryWarning
+	(*ReadFileRequest)(nil),         // 35: holdfast.internal.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),        // 36: holdfast.internal.v1.ReadFileResponse
+	(*WriteKeyedStateRequest)(nil),  // 37: holdfast.internal.v1.WriteKeyedStateRequest
+	(*WriteKeyedStateResponse)(nil), // 38: holdfast.internal.v1.WriteKeyedStateResponse
+	nil,                             // 39: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	(*v1.OutputBatch)(nil),          // 40: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),           // 41: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),                // 42: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),          // 43: holdfast.v1.RecordPlace
+	(*v1.StateTransfer)(nil),        // 44: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),          // 45: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),           // 46: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),          // 47: holdfast.v1.SplitsFound
+	(*v1.StateSnapshot)(nil),        // 48: holdfast.v1.StateSnapshot
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	8,  // 1: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	7,  // 2: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	37, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	38, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	39, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	40, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	41, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	42, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
 	14, // 6: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
 	13, // 7: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
 	34, // 8: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
-	40, // 9: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	43, // 9: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
 	18, // 10: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
 	16, // 11: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
 	15, // 12: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	41, // 13: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	42, // 14: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	44, // 13: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	45, // 14: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
 	21, // 15: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
 	17, // 16: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
 	20, // 17: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
 	27, // 18: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
 	29, // 19: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	43, // 20: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	44, // 21: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	10, // 22: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	12, // 23: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	22, // 24: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	24, // 25: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	26, // 26: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	35, // 27: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
-	30, // 28: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	32, // 29: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	6,  // 30: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	0,  // 31: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	2,  // 32: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	4,  // 33: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	11, // 34: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	19, // 35: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	23, // 36: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	25, // 37: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	28, // 38: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	36, // 39: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
-	31, // 40: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	33, // 41: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	9,  // 42: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	1,  // 43: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	3,  // 44: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	5,  // 45: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	34, // [34:46] is the sub-list for method output_type
-	22, // [22:34] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	46, // 20: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	47, // 21: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	39, // 22: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	48, // 23: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
+	10, // 24: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	12, // 25: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	22, // 26: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	24, // 27: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	26, // 28: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	35, // 29: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
+	37, // 30: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
+	30, // 31: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	32, // 32: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	6,  // 33: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	0,  // 34: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	2,  // 35: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	4,  // 36: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	11, // 37: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	19, // 38: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	23, // 39: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	25, // 40: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	28, // 41: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	36, // 42: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
+	38, // 43: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
+	31, // 44: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	33, // 45: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	9,  // 46: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	1,  // 47: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	3,  // 48: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	5,  // 49: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	37, // [37:50] is the sub-list for method output_type
+	24, // [24:37] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -2801,7 +2947,7 @@ func file_holdfast_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,18 +19,19 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	PeerService_Propose_FullMethodName        = "/holdfast.internal.v1.PeerService/Propose"
-	PeerService_ReportStreams_FullMethodName  = "/holdfast.internal.v1.PeerService/ReportStreams"
-	PeerService_StateHash_FullMethodName      = "/holdfast.internal.v1.PeerService/StateHash"
-	PeerService_ReadIndex_FullMethodName      = "/holdfast.internal.v1.PeerService/ReadIndex"
-	PeerService_ReadState_FullMethodName      = "/holdfast.internal.v1.PeerService/ReadState"
-	PeerService_ReadFile_FullMethodName       = "/holdfast.internal.v1.PeerService/ReadFile"
-	PeerService_CheckDirectory_FullMethodName = "/holdfast.internal.v1.PeerService/CheckDirectory"
-	PeerService_FindOffsets_FullMethodName    = "/holdfast.internal.v1.PeerService/FindOffsets"
-	PeerService_Exchange_FullMethodName       = "/holdfast.internal.v1.PeerService/Exchange"
-	PeerService_Join_FullMethodName           = "/holdfast.internal.v1.PeerService/Join"
-	PeerService_AddAgent_FullMethodName       = "/holdfast.internal.v1.PeerService/AddAgent"
-	PeerService_RemoveAgent_FullMethodName    = "/holdfast.internal.v1.PeerService/RemoveAgent"
+	PeerService_Propose_FullMethodName         = "/holdfast.internal.v1.PeerService/Propose"
+	PeerService_ReportStreams_FullMethodName   = "/holdfast.internal.v1.PeerService/ReportStreams"
+	PeerService_StateHash_FullMethodName       = "/holdfast.internal.v1.PeerService/StateHash"
+	PeerService_ReadIndex_FullMethodName       = "/holdfast.internal.v1.PeerService/ReadIndex"
+	PeerService_ReadState_FullMethodName       = "/holdfast.internal.v1.PeerService/ReadState"
+	PeerService_ReadFile_FullMethodName        = "/holdfast.internal.v1.PeerService/ReadFile"
+	PeerService_WriteKeyedState_FullMethodName = "/holdfast.internal.v1.PeerService/WriteKeyedState"
+	PeerService_CheckDirectory_FullMethodName  = "/holdfast.internal.v1.PeerService/CheckDirectory"
+	PeerService_FindOffsets_FullMethodName     = "/holdfast.internal.v1.PeerService/FindOffsets"
+	PeerService_Exchange_FullMethodName        = "/holdfast.internal.v1.PeerService/Exchange"
+	PeerService_Join_FullMethodName            = "/holdfast.internal.v1.PeerService/Join"
+	PeerService_AddAgent_FullMethodName        = "/holdfast.internal.v1.PeerService/AddAgent"
+	PeerService_RemoveAgent_FullMethodName     = "/holdfast.internal.v1.PeerService/RemoveAgent"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -55,6 +56,8 @@ type PeerServiceClient interface {
 	ReadState(ctx context.Context, in *ReadStateRequest, opts ...grpc.CallOption) (*ReadStateResponse, error)
 	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
 	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
+	// WriteKeyedState writes the keyed state of one subtask into a savepoint. The node sends an empty answer every second, and then the result.
+	WriteKeyedState(ctx context.Context, in *WriteKeyedStateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WriteKeyedStateResponse], error)
 	// CheckDirectory looks on a node whether it sees the mark that another one has left
 	// in a directory for checkpoints.
 	CheckDirectory(ctx context.Context, in *CheckDirectoryRequest, opts ...grpc.CallOption) (*CheckDirectoryResponse, error)
@@ -142,6 +145,25 @@ func (c *peerServiceClient) ReadFile(ctx context.Context, in *ReadFileRequest, o
 	return out, nil
 }
 
+func (c *peerServiceClient) WriteKeyedState(ctx context.Context, in *WriteKeyedStateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WriteKeyedStateResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[1], PeerService_WriteKeyedState_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[WriteKeyedStateRequest, WriteKeyedStateResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type PeerService_WriteKeyedStateClient = grpc.ServerStreamingClient[WriteKeyedStateResponse]
+
 func (c *peerServiceClient) CheckDirectory(ctx context.Context, in *CheckDirectoryRequest, opts ...grpc.CallOption) (*CheckDirectoryResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CheckDirectoryResponse)
@@ -164,7 +186,7 @@ func (c *peerServiceClient) FindOffsets(ctx context.Context, in *FindOffsetsRequ
 
 func (c *peerServiceClient) Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExchangeFrame, ExchangeAnswer], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[1], PeerService_Exchange_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[2], PeerService_Exchange_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -227,6 +249,8 @@ type PeerServiceServer interface {
 	ReadState(context.Context, *ReadStateRequest) (*ReadStateResponse, error)
 	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
 	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
+	// WriteKeyedState writes the keyed state of one subtask into a savepoint. The node sends an empty answer every second, and then the result.
+	WriteKeyedState(*WriteKeyedStateRequest, grpc.ServerStreamingServer[WriteKeyedStateResponse]) error
 	// CheckDirectory looks on a node whether it sees the mark that another one has left
 	// in a directory for checkpoints.
 	CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error)
@@ -268,6 +292,9 @@ func (UnimplementedPeerServiceServer) ReadState(context.Context, *ReadStateReque
 }
 func (UnimplementedPeerServiceServer) ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadFile not implemented")
+}
+func (UnimplementedPeerServiceServer) WriteKeyedState(*WriteKeyedStateRequest, grpc.ServerStreamingServer[WriteKeyedStateResponse]) error {
+	return status.Error(codes.Unimplemented, "method WriteKeyedState not implemented")
 }
 func (UnimplementedPeerServiceServer) CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckDirectory not implemented")
@@ -404,6 +431,17 @@ func _PeerService_ReadFile_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	return interceptor(ctx, in, info, handler)
 }
+
+func _PeerService_WriteKeyedState_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WriteKeyedStateRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(PeerServiceServer).WriteKeyedState(m, &grpc.GenericServerStream[WriteKeyedStateRequest, WriteKeyedStateResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type PeerService_WriteKeyedStateServer = grpc.ServerStreamingServer[WriteKeyedStateResponse]
 
 func _PeerService_CheckDirectory_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CheckDirectoryRequest)
@@ -556,6 +594,11 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 			Handler:       _PeerService_Propose_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
+		},
+		{
+			StreamName:    "WriteKeyedState",
+			Handler:       _PeerService_WriteKeyedState_Handler,
+			ServerStreams: true,
 		},
 		{
 			StreamName:    "Exchange",
