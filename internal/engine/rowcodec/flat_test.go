@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 	"unsafe"
 )
 
@@ -16,9 +17,12 @@ type flatRow struct {
 	C float64
 	D bool
 	E string
+	F int32
+	G json.Number
+	H time.Time
 }
 
-const flatSample = `{"a":-120,"b":"größe","C":-0.25,"D":true,"E":""}`
+const flatSample = `{"a":-120,"b":"größe","C":-0.25,"D":true,"E":"","F":7,"G":"12.50","H":"2026-03-29T01:30:00Z"}`
 
 // agrees fails if the flat decoder takes a row of which encoding/json makes something else. It reports whether the row was taken.
 func agrees(t *testing.T, row []byte) bool {
@@ -36,7 +40,9 @@ func TestFlat_AgreesWithEncodingJSON(t *testing.T) {
 	const alphabet = "0019-+.e\"\\,:{} \x00\xc3t"
 	r, taken := rand.New(rand.NewPCG(1, 1)), 0
 	for range 50_000 {
-		row := fmt.Appendf(nil, `{"a":%d,"b":"ü","C":%.*f,"D":%t,"E":"x"}`, int64(r.Uint64())>>r.IntN(64), r.IntN(16), r.NormFloat64()*float64(r.IntN(1000)), r.IntN(2) == 0)
+		row := fmt.Appendf(nil, `{"a":%d,"b":"ü","C":%.*f,"D":%t,"E":"some longer text","F":%d,"G":%s,"H":"2026-03-29T01:30:00.25%s"}`,
+			int64(r.Uint64())>>r.IntN(64), r.IntN(16), r.NormFloat64()*float64(r.IntN(1000)), r.IntN(2) == 0,
+			int64(r.Uint64())>>(30+r.IntN(34)), pick(r, `"-12.50"`, "0.5", `"3"`), pick(r, "Z", "+02:00"))
 		for range r.IntN(3) {
 			at := r.IntN(len(row))
 			row = slices.Replace(row, at, at+r.IntN(2), []byte{alphabet[r.IntN(len(alphabet))]}[:r.IntN(2)]...)
@@ -48,6 +54,36 @@ func TestFlat_AgreesWithEncodingJSON(t *testing.T) {
 	}
 	if taken < 10_000 {
 		t.Errorf("only %d rows were taken", taken)
+	}
+}
+
+func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+func TestAppend_AgreesWithEncodingJSON(t *testing.T) {
+	r := rand.New(rand.NewPCG(2, 2))
+	for range 20_000 {
+		v := flatRow{
+			A: int(r.Uint64()) >> r.IntN(64), B: string(rune(r.IntN(300))), C: pick(r, 0, -1.5, 1e-7, 1e-6, 1e20, 1e21, r.NormFloat64()), D: r.IntN(2) == 0,
+			E: pick(r, "", "größe", "a\u2028", "\xff"), F: int32(r.Uint32()), G: pick[json.Number](r, "", "12.50", "-0", "1e3", "01", "1."),
+			H: time.Date(pick(r, 1, 2026, 10_000), 3, 29, 1, 30, 0, r.IntN(3)*1e6, pick(r, time.UTC, time.FixedZone("", 3600))),
+		}
+		got, ok := flatOf(reflect.TypeFor[flatRow]()).encode(nil, unsafe.Pointer(&v))
+		if want, err := json.Marshal(v); ok && string(got) != string(want) {
+			t.Fatalf("got %s, but encoding/json gives %s, %v", got, want, err)
+		}
+	}
+	type sparse struct {
+		A int `json:",omitempty"`
+	}
+	if got, err := Append(nil, sparse{}); string(got) != "{}" {
+		t.Errorf("an empty optional field gave %s, %v", got, err)
+	}
+}
+
+func TestAppend_DoesNotAllocate(t *testing.T) {
+	room := make([]byte, 0, 256)
+	if n := testing.AllocsPerRun(10, func() { _, _ = Append(room, flatRow{G: "1.5"}) }); n != 0 {
+		t.Errorf("a row takes %v allocations, want none", n)
 	}
 }
 

@@ -116,6 +116,11 @@ func decodeStruct(members map[string]json.RawMessage, v reflect.Value) error {
 
 // Append appends the row of a value.
 func Append[T any](dst []byte, v T) ([]byte, error) {
+	if s := flatOf(reflect.TypeFor[T]()); s != nil {
+		if out, ok := s.encode(dst, unsafe.Pointer(&v)); ok {
+			return out, nil
+		}
+	}
 	if out, err := jsoncodec.Append(dst, v); err == nil {
 		return out, nil
 	}
