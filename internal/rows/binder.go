@@ -31,6 +31,9 @@ func (c *Converter) NewBinder(names []string) *Binder {
 // Bind returns the value of each column, nil where the field is absent. The slice is valid until the next call.
 // Invalid JSON or a duplicate field is a *Rejection; a field without a column is a *Mismatch.
 func (b *Binder) Bind(row []byte) ([]Value, error) {
+	if b.bindCompact(row) {
+		return b.values, nil
+	}
 	clear(b.values)
 	var unknown []byte
 	var unknowns int64
@@ -63,4 +66,22 @@ func (b *Binder) Bind(row []byte) ([]Value, error) {
 	}
 	b.converter.Dropped += unknowns
 	return b.values, nil
+}
+
+// bindCompact binds the usual row: one without spaces that has all columns, in the order of the last row.
+func (b *Binder) bindCompact(row []byte) bool {
+	clear(b.values)
+	next, last, before := 0, 0, byte('{')
+	for range b.values {
+		i := b.follower[last]
+		start := next + 1 + len(b.labels[i])
+		if start > len(row) || row[next] != before || string(row[next+1:start]) != string(b.labels[i]) || b.values[i] != nil {
+			return false
+		}
+		if next = skipValue(row, start, 1); next < 0 {
+			return false
+		}
+		b.values[i], last, before = row[start:next], i+1, ','
+	}
+	return next > 0 && string(row[next:]) == "}"
 }

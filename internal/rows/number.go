@@ -229,7 +229,27 @@ func (n Number) AppendBinary(dst []byte, size int) []byte {
 
 // AppendDecimal appends an unscaled integer as the JSON string of a decimal.
 func AppendDecimal(dst []byte, unscaled int64, scale int) []byte {
+	if 0 < scale && scale <= 18 {
+		return append(appendScaled(append(dst, '"'), unscaled, scale), '"')
+	}
 	return appendDigits(dst, strconv.AppendInt(make([]byte, 0, 20), unscaled, 10), scale)
+}
+
+// appendScaled appends n with a point before its last 1 to 18 digits.
+func appendScaled(dst []byte, n int64, scale int) []byte {
+	var text [20]byte
+	rest, i, point := uint64(n), len(text), len(text)-scale-1
+	if n < 0 {
+		dst, rest = append(dst, '-'), -rest
+	}
+	for rest > 0 || i >= point {
+		if i--; i == point {
+			text[i] = '.'
+		} else {
+			text[i], rest = '0'+byte(rest%10), rest/10
+		}
+	}
+	return append(dst, text[i:]...)
 }
 
 func appendDigits(dst, signed []byte, scale int) []byte {
@@ -265,7 +285,14 @@ func AppendBinaryDecimal(dst, b []byte, scale int) ([]byte, error) {
 // AppendFloat appends the shortest JSON that gives the same float of 32 or 64 bits. A whole number ends in ".0",
 // so that it stays a float in Python.
 func AppendFloat(dst []byte, f float64, bits int) []byte {
+	const scale, unit = 4, 1e4
 	switch size := math.Abs(f); {
+	case bits == 64 && 0 < size && size < 1e11 && math.RoundToEven(f*unit)/unit == f: // no other number of up to 15 digits gives this float
+		n, digits := int64(math.RoundToEven(f*unit)), scale
+		for ; digits > 1 && n%10 == 0; digits-- {
+			n /= 10
+		}
+		return appendScaled(dst, n, digits)
 	case math.IsNaN(f):
 		return append(dst, `"NaN"`...)
 	case math.IsInf(f, 1):

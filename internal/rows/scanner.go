@@ -14,6 +14,14 @@ func (v Value) IsNull() bool { return len(v) == 0 || v[0] == 'n' }
 // IsText reports whether the value is a JSON string.
 func (v Value) IsText() bool { return at(v, 0) == '"' }
 
+// Unquoted returns the value without the quotes of a string. Escapes stay as they are.
+func (v Value) Unquoted() []byte {
+	if v.IsText() {
+		return v[1 : len(v)-1]
+	}
+	return v
+}
+
 // Unexpected returns a *Rejection that names what was expected and the JSON type of the value.
 func (v Value) Unexpected(expected string) error {
 	got := "a number"

@@ -53,6 +53,11 @@ func (s *Schema) Decoder(reader *Schema) rows.Transcoder {
 }
 
 func (d *decoder) long() int64 {
+	if len(d.in) > 0 && d.in[0] < 0x80 { // most lengths and indexes have one byte
+		zigzag := int64(d.in[0])
+		d.in = d.in[1:]
+		return zigzag>>1 ^ -(zigzag & 1)
+	}
 	v, n := binary.Varint(d.in)
 	if n <= 0 {
 		d.short = true

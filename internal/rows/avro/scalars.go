@@ -36,6 +36,9 @@ func (d *decoder) scalar(w, r *node) decode {
 			return dst, errShort
 		}
 	}
+	if r.Type == "string" {
+		return func(dst []byte) ([]byte, error) { return rows.AppendText(dst, d.take(d.long())) }
+	}
 	printBytes := bytesPrinter(w, r)
 	if w.Type == "fixed" {
 		return func(dst []byte) ([]byte, error) { return printBytes(dst, d.take(int64(w.Size))) }
@@ -64,9 +67,6 @@ func (d *decoder) integer(w, r *node) decode {
 }
 
 func bytesPrinter(w, r *node) rows.Transcoder {
-	if r.Type == "string" {
-		return rows.AppendText
-	}
 	if w.LogicalType == "" {
 		w = r
 	}
