@@ -56,6 +56,9 @@ func (k Kind) Bits() int {
 	return 8 << (k - TinyInt)
 }
 
+// Temporal reports whether the kind is a date, a time or both.
+func (k Kind) Temporal() bool { return k >= Date && k <= Instant }
+
 // Numeric reports whether the kind is an integer, a float or a decimal.
 func (k Kind) Numeric() bool { return k >= TinyInt && k <= Decimal }
 

@@ -28,11 +28,11 @@ type Format struct {
 // ReadSettings are the properties that only sources have.
 type ReadSettings struct {
 	textfile.ReadSettings
-	DateOrder string `key:"date-order" choices:"DMY,MDY,YMD" doc:"The order of day, month and year in a date such as 01/02/2026."`
-	SkipLines int    `key:"csv.skip-lines" default:"-1" min:"-1" doc:"The number of lines above the header. With -1 the header is searched for."`
-	Comments  bool   `key:"csv.allow-comments" default:"false" doc:"Whether lines that start with # are skipped."`
-	NoQuotes  bool   `key:"csv.disable-quote-character" default:"false" doc:"Whether quotes are ordinary characters."`
-	Trim      bool   `key:"csv.trim-spaces" default:"true" doc:"Whether spaces around unquoted text are dropped."`
+	textfile.DateSettings
+	SkipLines int  `key:"csv.skip-lines" default:"-1" min:"-1" doc:"The number of lines above the header. With -1 the header is searched for."`
+	Comments  bool `key:"csv.allow-comments" default:"false" doc:"Whether lines that start with # are skipped."`
+	NoQuotes  bool `key:"csv.disable-quote-character" default:"false" doc:"Whether quotes are ordinary characters."`
+	Trim      bool `key:"csv.trim-spaces" default:"true" doc:"Whether spaces around unquoted text are dropped."`
 }
 
 // WriteSettings are the properties that only sinks have.

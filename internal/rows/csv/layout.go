@@ -2,7 +2,6 @@ package csv
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -23,9 +22,7 @@ type record struct {
 	afterBlank bool
 }
 
-var looksNumeric = regexp.MustCompile(`^[-+]?\d[\d.,]*$`).MatchString
-
-func (r record) hasNumber() bool { return slices.ContainsFunc(r.cells, looksNumeric) }
+func (r record) hasNumber() bool { return slices.ContainsFunc(r.cells, textfile.LooksNumeric) }
 
 // sample returns the first records that have a value. One that does not parse has no cells.
 func (s *splitter) sample(head []byte, eof bool, limit int) (records []record) {
@@ -142,7 +139,7 @@ func headerByShape(records []record) (int, error) {
 	header, next := records[i], records[min(i+1, len(records)-1)]
 	certain := i == 0 || !header.hasNumber() && (header.afterBlank || len(records[i-1].cells) == 1 && next.hasNumber())
 	groupNames := slices.Contains(header.cells[1:], "") && !slices.Contains(next.cells, "") && !next.hasNumber()
-	if !certain || groupNames || looksNumeric(header.cells[0]) {
+	if !certain || groupNames || textfile.LooksNumeric(header.cells[0]) {
 		return 0, rows.Mismatched("the first line does not look like the header of the lines below it; declare the columns, " +
 			"or set csv.skip-lines to the number of lines above the header, and csv.field-delimiter")
 	}

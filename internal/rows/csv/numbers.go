@@ -34,7 +34,8 @@ var (
 
 	errAmbiguousNumber = rows.Reject("the point or comma could mark decimals or thousands; set decimal-separator")
 	errOtherSeparator  = rows.Reject("the number does not fit decimal-separator")
-	errNoNumber        = rows.Reject("expected a number without a unit or other text; if the text means null, set csv.null-literal")
+	errNotFinite       = rows.Reject("the column cannot hold NaN or an infinity; declare it as DOUBLE, or set csv.null-literal")
+	errNoNumber        = rows.Reject("expected a number without a unit or other text; remove the text, or declare the column as STRING. If the text means null, set csv.null-literal")
 )
 
 func numberStyleOf(cells []string, delimiter byte) numberStyle {
@@ -123,6 +124,9 @@ func (r *reader) appendNumber(dst []byte, c *column, text []byte) ([]byte, error
 		number, err := r.numbers.respell(string(text))
 		if err != nil {
 			return dst, err
+		}
+		if c.Type.Kind != rows.Float && c.Type.Kind != rows.Double && notFinite.MatchString(number) {
+			return dst, errNotFinite
 		}
 		return r.appendText(dst, c, []byte(number))
 	}

@@ -33,7 +33,7 @@ type column struct {
 	index     int
 	label     []byte
 	normalize rows.Normalizer
-	dateOrder string
+	dateOrder string // as the values show it
 }
 
 // NewReader implements rows.FileFormat. The layout depends only on the start of the file, so a reader that resumes finds the same.
@@ -129,7 +129,7 @@ func (r *reader) chooseColumns(names []string) error {
 	converter := &rows.Converter{Zone: s.Zone, IgnoreUnknown: true}
 	for i, index := range indexes {
 		if c := s.Columns[i]; index >= 0 {
-			r.columns = append(r.columns, column{c, index, rows.Label(c.Name), converter.Normalizer(&c.Type), r.DateOrder})
+			r.columns = append(r.columns, column{c, index, rows.Label(c.Name), converter.Normalizer(&c.Type), ""})
 		}
 	}
 	return err
@@ -148,8 +148,8 @@ func (r *reader) learnSpellings(records []record) {
 		}
 		if kind := c.Type.Kind; kind.Numeric() {
 			numbers = append(numbers, cells...)
-		} else if c.dateOrder == "" && (kind == rows.Date || kind == rows.Timestamp || kind == rows.Instant) {
-			c.dateOrder = dateOrderOf(cells)
+		} else if kind.Temporal() {
+			c.dateOrder = textfile.DateOrderOf(cells)
 		}
 	}
 	if r.numbers = (numberStyle{byte(r.format.DecimalSeparator), declared}); r.numbers.separator == 0 {
@@ -165,7 +165,9 @@ func (r *reader) Next() ([]byte, error) {
 				return nil, err
 			}
 		} else if record := r.Take(n, r.lines); !r.blank() {
-			err := r.convert(record)
+			if err = r.convert(record); err != nil {
+				err = r.explain(err)
+			}
 			return r.Result(record, r.row, err)
 		}
 	}
@@ -186,6 +188,23 @@ func (r *reader) moreOrFail(cause error) error {
 		return err
 	}
 	return r.Failed(line, cause)
+}
+
+var totalLabel = regexp.MustCompile(`(?i)^\s*((grand |sub)?totals?|sum)\b`)
+
+// explain adds the likely cause to the error of a line that holds no data.
+func (r *reader) explain(err error) error {
+	hasDigit := func(f field) bool { return bytes.ContainsAny(f.text, "0123456789") }
+	isEmpty := func(f field) bool { return len(f.text) == 0 }
+	switch first := r.fields[0].text; {
+	case bytes.HasPrefix(first, []byte("```")):
+		return rows.Reject("the line is a code fence of Markdown; remove it")
+	case totalLabel.Match(first):
+		return rows.Reject("the line looks like a row of totals; if so, remove it or skip failed records: %v", err)
+	case !slices.ContainsFunc(r.fields, hasDigit) && slices.ContainsFunc(r.fields, isEmpty):
+		return rows.Reject("the line looks like a row of units or notes; if so, remove it or skip failed records: %v", err)
+	}
+	return err
 }
 
 func (r *reader) convert(record []byte) (err error) {
@@ -224,14 +243,23 @@ func (r *reader) appendField(dst []byte, c *column, f *field) ([]byte, error) {
 	case kind == rows.String || kind == rows.Bytes:
 		return r.appendText(dst, c, text)
 	}
-	switch text = bytes.TrimSpace(text); {
+	converted, err := r.appendTyped(dst, c, bytes.TrimSpace(text))
+	if err != nil && textfile.MeansNull(text) {
+		return c.normalize(dst, nil)
+	}
+	return converted, err
+}
+
+// appendTyped converts a field of a column that holds neither text nor bytes.
+func (r *reader) appendTyped(dst []byte, c *column, text []byte) ([]byte, error) {
+	switch kind := c.Type.Kind; {
 	case len(text) == 0:
 		return c.normalize(dst, nil)
 	case kind.Numeric():
 		return r.appendNumber(dst, c, text)
 	case kind == rows.Boolean:
 		return appendBoolean(dst, text)
-	case kind >= rows.Date && kind <= rows.Instant:
+	case kind.Temporal():
 		return r.appendTime(dst, c, text)
 	case kind != rows.UUID:
 		if v, err := rows.ParseValue(text); err == nil {
@@ -239,6 +267,20 @@ func (r *reader) appendField(dst []byte, c *column, f *field) ([]byte, error) {
 		}
 	}
 	return r.appendText(dst, c, text)
+}
+
+func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) {
+	if rows.IsCanonical(text, &c.Type) {
+		return appendQuoted(dst, text), nil
+	}
+	if converted, err := r.appendText(dst, c, text); err == nil {
+		return converted, nil
+	}
+	iso, err := r.ISO(string(text), c.Type.Kind, c.dateOrder)
+	if err != nil {
+		return dst, err
+	}
+	return r.appendText(dst, c, []byte(iso))
 }
 
 func appendQuoted(dst, plain []byte) []byte { return append(append(append(dst, '"'), plain...), '"') }

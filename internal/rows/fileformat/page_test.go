@@ -29,6 +29,7 @@ func TestPage_HasEveryProperty(t *testing.T) {
 	}{
 		{"All formats but `text`", rows.Settings{}}, {"Files but `text`", rows.FileSettings{}},
 		{"Sources of text files", textfile.ReadSettings{}}, {"Sinks of text files", textfile.WriteSettings{}},
+		{"CSV and JSON sources", textfile.DateSettings{}},
 		{"CSV sources and sinks", csv.Format{}}, {"CSV sources", csv.ReadSettings{}}, {"CSV sinks", csv.WriteSettings{}},
 		{"Parquet sinks", parquet.WriteSettings{}}, {"Kafka sources and sinks", messageformat.Settings{}},
 		{"Kafka sources", messageformat.Source{}}, {"Kafka sinks", messageformat.Sink{}}, {"Reaching a registry", registry.Settings{}},

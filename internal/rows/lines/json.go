@@ -16,8 +16,14 @@ import (
 // JSON is JSON Lines. It also reads one array of objects, and objects that are indented over several lines.
 type JSON struct {
 	rows.FileSettings
-	Read  textfile.ReadSettings
+	Read  JSONReadSettings
 	Write textfile.WriteSettings
+}
+
+// JSONReadSettings are the properties that only sources have.
+type JSONReadSettings struct {
+	textfile.ReadSettings
+	textfile.DateSettings
 }
 
 var (
@@ -30,11 +36,11 @@ func (j *JSON) Extension() string { return ".jsonl" + j.Write.Extension() }
 
 // NewReader implements rows.FileFormat.
 func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
-	in, err := textfile.Open(f, j.Read)
+	in, err := textfile.Open(f, j.Read.ReadSettings)
 	if err != nil {
 		return nil, err
 	}
-	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data)}
+	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data), spellings: j.spellingsOf(in.Data)}
 	if r.inArray || indentedStart.Match(in.Data) {
 		r.record = r.element
 	}
@@ -52,6 +58,7 @@ type jsonReader struct {
 	*textfile.Input
 	record    func() ([]byte, error)
 	inArray   bool
+	spellings spellings
 	checker   rows.Checker
 	normalize rows.Normalizer // nil without columns
 	row       []byte
@@ -65,23 +72,36 @@ func (r *jsonReader) Next() ([]byte, error) {
 		}
 		// Files that were concatenated have a byte order mark in the middle.
 		text := bytes.TrimSpace(bytes.TrimPrefix(record, []byte("\uFEFF")))
-		row := text
-		switch {
-		case len(text) == 0:
+		if len(text) == 0 {
 			continue
-		case text[0] != '{':
-			err = rows.Fields(text).Err
-		case r.normalize == nil:
-			err = r.checker.Check(text)
-		default:
-			r.row, err = r.normalize(r.row[:0], text)
-			row = r.row
 		}
+		row, err := r.convert(text)
 		if err != nil {
-			err = explain(text, err)
+			row, err = r.convertRespelled(text)
 		}
 		return r.Result(record, row, err)
 	}
+}
+
+func (r *jsonReader) convert(text []byte) (_ []byte, err error) {
+	switch {
+	case text[0] != '{':
+		return nil, rows.Fields(text).Err
+	case r.normalize == nil:
+		return text, r.checker.Check(text)
+	}
+	r.row, err = r.normalize(r.row[:0], text)
+	return r.row, err
+}
+
+// convertRespelled is the second try for a record whose values do not all have the forms of a row.
+func (r *jsonReader) convertRespelled(text []byte) ([]byte, error) {
+	text = quoteNonFinite(text)
+	row, err := r.spellings.respell(text)
+	if err != nil {
+		return nil, explain(text, err)
+	}
+	return r.convert(row)
 }
 
 // explain adds the place and the likely cause to an error of syntax.
@@ -92,12 +112,10 @@ func explain(text []byte, err error) error {
 	}
 	before, rest, hint := bytes.TrimSpace(text[:syntax.Offset-1]), text[syntax.Offset-1:], ""
 	switch {
-	case bytes.HasPrefix(rest, []byte("NaN")) || bytes.HasPrefix(rest, []byte("Infinity")):
-		hint = "; put NaN and Infinity in quotes"
 	case rest[0] == '\'':
 		hint = "; use double quotes"
 	case len(before) == 0:
-		hint = "; each line must be an object, without titles or comments"
+		hint = "; each line must be an object, so remove titles, comments and code fences"
 	case string(rest) == "," || before[len(before)-1] == ',' && (rest[0] == '}' || rest[0] == ']'):
 		hint = "; remove the last comma"
 	}

@@ -1,4 +1,4 @@
-package csv
+package textfile
 
 import (
 	"cmp"
@@ -10,6 +10,11 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
+
+// DateSettings are the properties of the sources that read dates in other spellings than ISO 8601.
+type DateSettings struct {
+	DateOrder string `key:"date-order" choices:"DMY,MDY,YMD" doc:"The order of day, month and year in a date such as 01/02/2026."`
+}
 
 var (
 	// datePattern has the first part of a date, its separator, the other two parts, and the time.
@@ -23,8 +28,8 @@ var (
 	errNumberAsDate  = rows.Reject("expected a date or time, got a number, whose unit is unknown; format the cells as dates, or declare a column of numbers")
 )
 
-// dateOrderOf returns the order that the dates with a day above 12 agree on, or "".
-func dateOrderOf(cells []string) string {
+// DateOrderOf returns the order that the dates with a day above 12 agree on, or "".
+func DateOrderOf(cells []string) string {
 	var dayFirst, monthFirst bool
 	for _, cell := range cells {
 		if strings.IndexAny(cell, "-/. ") > 2 {
@@ -60,36 +65,29 @@ func monthNamed(name string) int {
 	return 0
 }
 
-func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) {
-	converted, err := r.appendText(dst, c, text)
-	if err == nil {
-		return converted, nil
-	}
-	s := string(text)
-	if c.Type.Kind == rows.Time {
-		return r.appendText(dst, c, []byte(isoClock(s)))
+// ISO returns a date or time of the given kind in the spelling of ISO 8601, or else unchanged. found is the result of DateOrderOf for its column.
+func (d DateSettings) ISO(s string, kind rows.Kind, found string) (string, error) {
+	if kind == rows.Time {
+		return isoClock(s), nil
 	}
 	m := datePattern.FindStringSubmatch(s)
 	if m == nil {
 		m = compactDate.FindStringSubmatch(s)
 	}
-	if m == nil && looksNumeric(s) {
-		return dst, errNumberAsDate
+	if m == nil && LooksNumeric(s) {
+		return "", errNumberAsDate
 	} else if m == nil {
-		return dst, err
+		return s, nil
 	}
-	iso, err := r.isoDate([3]string{m[1], m[3], m[4]}, m[2], c.dateOrder)
-	if err != nil {
-		return dst, err
-	}
+	iso, err := d.isoDate([3]string{m[1], m[3], m[4]}, m[2], cmp.Or(d.DateOrder, found))
 	if m[5] != "" {
 		iso += "T" + isoClock(m[5])
 	}
-	return r.appendText(dst, c, []byte(iso))
+	return iso, err
 }
 
 // isoDate puts the parts of a date in the order of ISO 8601. The converter validates the result.
-func (r *reader) isoDate(parts [3]string, separator, order string) (string, error) {
+func (d DateSettings) isoDate(parts [3]string, separator, order string) (string, error) {
 	switch a, b := number(parts[0]), number(parts[1]); {
 	case monthNamed(parts[0]) > 0:
 		order = "MDY"
@@ -107,7 +105,7 @@ func (r *reader) isoDate(parts [3]string, separator, order string) (string, erro
 	}
 	part := func(letter string) string { return parts[strings.Index(order, letter)] }
 	year := part("Y")
-	if short, err := time.Parse("06", year); err == nil && r.DateOrder == "" {
+	if short, err := time.Parse("06", year); err == nil && d.DateOrder == "" {
 		return "", errShortYear
 	} else if err == nil {
 		year = strconv.Itoa(short.Year())
