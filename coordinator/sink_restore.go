@@ -86,6 +86,26 @@ func (m *Machine) goesOnWith(j jobState, from string) bool {
 	return false
 }
 
+// RepeatedOutput returns a warning if a job starts from a snapshot after which the job that made it, or a successor, completed more checkpoints
+// with exactly-once sinks (rule K5).
+func (m *Machine) RepeatedOutput(jobID string) []string {
+	j := m.byID[jobID]
+	if j.GetRestore() == nil || forks(j.Restore) || len(j.Sinks) == 0 {
+		return nil
+	}
+	start, last := j.Restore.CheckpointId, uint64(0)
+	for _, old := range m.jobs {
+		if old != j && (old.JobId == j.Restore.JobId || m.goesOnWith(old, j.Restore.JobId)) && slices.ContainsFunc(old.Spec.Operators, exactlyOnce) {
+			last = max(last, old.LatestCompleted)
+		}
+	}
+	if last <= start {
+		return nil
+	}
+	return []string{fmt.Sprintf("the job starts from checkpoint %d, which is not its newest, so any output that was published for checkpoints %d to %d is written again. "+
+		"Upserts converge, but appended rows, files and Kafka records repeat", start, start+1, last)}
+}
+
 // checkUnfinished refuses to close sinks that a third job has yet to finish: it might have
 // further to go.
 func (m *Machine) checkUnfinished(r *internalv1.Restore, from jobState) *holdfastv1.Error {

@@ -60,6 +60,31 @@ func TestPostgres_OutageSavepointAndRejectedRow(t *testing.T) {
 	r.complete.Store(true)
 	require.NoError(t, second())
 	r.expect(append(db.Query(t, "TABLE renamed"), bad))
+	if strings.Contains(r.log.String(), "written again") {
+		t.Error("the log warns of repeated output, although the savepoint was the job's last checkpoint")
+	}
+}
+
+// K5: a start from an older savepoint repeats appends, and the program's log names their checkpoints.
+func TestPostgres_OlderSavepointRepeatsAppends(t *testing.T) {
+	r, db := newRig(t, 1), postgrestest.Start(t)
+	db.Query(t, "CREATE TABLE numbers (n bigint)")
+	first := r.start(t.Context(), 1, into(db, "numbers"))
+	r.WaitStatus(job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	begun := r.BeginSavepoint(job, r.CheckpointDir("savepoints"))
+	savepoint := r.WaitOperation(begun.OperationId).Checkpoint.SavepointPath
+	r.available.Store(5)
+	r.complete.Store(true)
+	require.NoError(t, first())
+	want := fmt.Sprintf("checkpoints %d to %d is written again", begun.CheckpointId+1, r.Completed(job))
+
+	t.Setenv("HOLDFAST_EXECUTION_STATE_RECOVERY_PATH", savepoint)
+	t.Setenv("HOLDFAST_SUBMISSION_ID", "second")
+	require.NoError(t, r.start(t.Context(), 1, into(db, "numbers"))())
+	r.expect(db.Query(t, "SELECT n FROM numbers GROUP BY n HAVING count(*) = 2"))
+	if !strings.Contains(r.log.String(), want) {
+		t.Errorf("the program's log lacks %q", want)
+	}
 }
 
 // A process that restarts joins its finished job while the output waits. The next run corrects the sink, and reads nothing again.

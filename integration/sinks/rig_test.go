@@ -4,10 +4,12 @@ package sinks
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,16 +27,21 @@ const job = "job"
 
 type rig struct {
 	*harness.Cluster
-	t *testing.T
+	t testing.TB
+	// log has what the programs have logged. Read it only when they have ended.
+	log    strings.Builder
+	logger *slog.Logger
 	// available is how many rows each of the source's two splits has so far, and complete says that no more will come.
 	available atomic.Int64
 	complete  atomic.Bool
 }
 
-func newRig(t *testing.T, nodes int) *rig {
-	return &rig{t: t, Cluster: harness.InProcess(t, harness.Options{Size: nodes, KeepState: time.Hour, Tune: func(_ harness.Node, cfg *daemon.Config) {
+func newRig(t testing.TB, nodes int) *rig {
+	r := &rig{t: t, Cluster: harness.InProcess(t, harness.Options{Size: nodes, KeepState: time.Hour, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.Connector.AllowNoLogin = true
 	}})}
+	r.logger = slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), &r.log), nil))
+	return r
 }
 
 // row number n has the event time n minutes.
@@ -44,7 +51,7 @@ type row struct {
 
 // start runs a program that gives the rows 0, 1, ... to a sink, and returns a function that waits for its end.
 func (r *rig) start(ctx context.Context, parallelism int, write func(*holdfast.DataStream[row])) (wait func() error) {
-	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(r.Addresses()...), holdfast.WithLogger(slog.New(slog.NewTextHandler(r.t.Output(), nil))))
+	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(r.Addresses()...), holdfast.WithLogger(r.logger))
 	env.SetParallelism(parallelism)
 	env.EnableCheckpointing(10 * time.Millisecond)
 	env.SetCheckpointStorage(r.CheckpointDir("checkpoints"))

@@ -151,6 +151,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	out := &holdfastv1.SubmitResponse{JobId: res.JobId, Joined: res.Joined, Spec: spec, Warnings: append(warnings, kept...), Notes: j.s.beginning(res)}
 	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		out.Generation, out.ReplacesGeneration = m.GenerationOf(res.JobId)
+		if !res.Joined {
+			out.Warnings = append(out.Warnings, m.RepeatedOutput(res.JobId)...)
+		}
 		d := m.Describe(res.JobId)
 		out.Streams = ownStreams(d) + uint32(m.StreamsOf(res.JobId)-len(d.GetSubtasks()))
 	})
