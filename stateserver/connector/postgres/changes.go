@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -10,6 +9,8 @@ import (
 
 // A cell is a range of [decoder.text], or one of the following values.
 type cell struct{ start, end int32 }
+
+const cellBytes = 8
 
 var absent, null = cell{-1, 0}, cell{-2, 0}
 
@@ -39,6 +40,9 @@ func newDecoder(t *table, conv *rows.Converter, changelog bool) *decoder {
 }
 
 func (d *decoder) reset() { d.text, d.cells = d.text[:0], d.cells[:0] }
+
+// size returns the memory that reset would free.
+func (d *decoder) size() int { return len(d.text) + cellBytes*len(d.cells) }
 
 func (d *decoder) bytes(c cell) []byte { return d.text[c.start:c.end] }
 
@@ -103,43 +107,6 @@ func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
 		}
 	}
 	return values
-}
-
-// fold combines the changes of each key, in order. It returns one row for each key, the keys to delete, and the rows to write after that.
-func (d *decoder) fold(changes []change) (keys, deletes, writes [][]cell) {
-	index, deleted := make(map[string]int, len(changes)), make([]bool, len(changes))
-	var key []byte
-	for _, c := range changes {
-		key = key[:0]
-		for _, column := range d.key {
-			key = append(append(key, d.bytes(c.cells[column])...), 0)
-		}
-		i, seen := index[string(key)]
-		if !seen {
-			i, index[string(key)] = len(keys), len(keys)
-			keys, writes = append(keys, c.cells), append(writes, nil)
-		}
-		if !c.deletes {
-			writes[i] = overlay(writes[i], c.cells)
-		} else if writes[i] = nil; !deleted[i] {
-			deleted[i], deletes = true, append(deletes, c.cells)
-		}
-	}
-	return keys, deletes, slices.DeleteFunc(writes, func(row []cell) bool { return row == nil })
-}
-
-// overlay fills the absent cells of a newer row from an older one, and changes neither.
-func overlay(older, newer []cell) []cell {
-	cloned := false
-	for i, c := range older {
-		if c != absent && newer[i] == absent {
-			if !cloned {
-				newer, cloned = slices.Clone(newer), true
-			}
-			newer[i] = c
-		}
-	}
-	return newer
 }
 
 // A group has rows with the same columns present, which one statement can write.

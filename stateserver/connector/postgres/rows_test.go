@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +17,7 @@ func TestRows(t *testing.T) {
 	d := start(t)
 	for name, run := range map[string]func(*testing.T){
 		"Golden": d.golden, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
-		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding,
+		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding, "FoldingBeyondMemory": d.foldingBeyondMemory,
 	} {
 		t.Run(name, run)
 	}
@@ -150,4 +151,22 @@ func (d database) folding(t *testing.T) {
 		sink.Write(t, values...)
 		d.expect(t, "TABLE folded ORDER BY id", d.Query(t, sql.String()+"TABLE single ORDER BY id")...)
 	}
+}
+
+// K11: early changes survive when the memory of replaced ones is freed, and so do all rows when the keys alone fill the memory.
+func (d database) foldingBeyondMemory(t *testing.T) {
+	d.Query(t, "CREATE TABLE wide (id int PRIMARY KEY, n int, note text); INSERT INTO wide VALUES (-1, 1, 'old'), (-2, 2, 'old'), (-3, 3, 'old')")
+	sink := d.sink("wide", "key", "id")
+	sink.Publish(t)
+	values, note := []string{`-{"id":-1}`, `-{"id":-2}`, `{"id":-2,"n":20}`, `{"id":-3,"n":null}`, `{"id":-4,"note":"early"}`}, strings.Repeat("x", 10_000)
+	for n := range 14_000 {
+		values = append(values, fmt.Sprintf(`{"id":%d,"n":%d,"note":"%s"}`, max(n, 9000), n, note))
+	}
+	var batches []*holdfastv1.OutputBatch
+	for some := range slices.Chunk(append(values, `{"id":-4,"n":40}`), 100) {
+		batches = append(batches, publishtest.Rows(some...))
+	}
+	sink.AwaitPublished(t, sink.Complete(t, batches...).ID)
+	d.expect(t, "SELECT * FROM wide WHERE id < 0 ORDER BY id", "-4|40|early", "-3|NULL|old", "-2|20|NULL")
+	d.expect(t, "SELECT count(*) FROM wide WHERE n = id AND note = repeat('x', 10000)", "5000")
 }

@@ -25,7 +25,15 @@ func (w *writer) execute(ctx context.Context, changes []change) error {
 		}
 		return eachGroup(ctx, all, w.insert)
 	}
-	keys, deletes, writes := w.fold(changes)
+	f := w.newFolding()
+	for _, c := range changes {
+		f.add(c)
+	}
+	return w.executeFolded(ctx, f)
+}
+
+func (w *writer) executeFolded(ctx context.Context, f *folding) error {
+	keys, deletes, writes := f.result()
 	if err := w.checkDistinct(ctx, keys); err != nil {
 		return err
 	}
@@ -54,10 +62,13 @@ func (w *writer) insert(ctx context.Context, g *group) error {
 	b := w.buffer[:0]
 	for _, row := range g.rows {
 		for _, i := range g.columns {
-			if row[i] == null {
+			switch {
+			case row[i] == null:
 				b = append(b, "\\N\t"...)
-			} else {
+			case w.escapes:
 				b = append(appendEscaped(b, w.bytes(row[i]), &copyEscapes), '\t')
+			default:
+				b = append(append(b, w.bytes(row[i])...), '\t')
 			}
 		}
 		b[len(b)-1] = '\n'
@@ -96,7 +107,7 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 
 // checkDistinct returns errSameKey if the database takes any two of the keys as equal, as with citext.
 func (w *writer) checkDistinct(ctx context.Context, keys [][]cell) error {
-	if len(keys) == 1 || !slices.ContainsFunc(w.key, func(i int) bool { return !w.columns[i].canonical() }) {
+	if len(keys) <= 1 || !slices.ContainsFunc(w.key, func(i int) bool { return !w.columns[i].canonical() }) {
 		return nil
 	}
 	r := w.run(ctx, &group{w.key, keys}, "SELECT 1 FROM given GROUP BY "+w.list(w.key, "%s", ", ")+" HAVING count(*) > 1 LIMIT 1")

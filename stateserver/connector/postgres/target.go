@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// commitBytes bounds a transaction, unless one checkpoint's output is larger.
-	commitBytes = 64 << 20
+	// commitBytes bounds a transaction, unless one checkpoint's output is larger. With a key, a larger one folds better.
+	commitBytes, keyedCommitBytes = 64 << 20, 256 << 20
 	// firstLockTimeout is how long a commit waits for the marker's row before it suspects a zombie.
 	firstLockTimeout = 2 * time.Second
 )
@@ -44,6 +44,9 @@ func (t *target) Marker(ctx context.Context, _ publish.Sequence) (f publish.Foun
 
 // Due implements [publish.Target].
 func (t *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
+	if len(t.Key) > 0 {
+		return publish.Fitting(waiting, keyedCommitBytes), 0
+	}
 	return publish.Fitting(waiting, commitBytes), 0
 }
 

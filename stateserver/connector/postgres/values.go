@@ -46,6 +46,9 @@ func (c column) scalarEncoder(conv *rows.Converter) encoder {
 	if kind, ok := kinds[c.oid]; ok {
 		t := typeOf(kind, c.modifier)
 		return func(dst []byte, v rows.Value) ([]byte, error) {
+			if text := v.Unquoted(); rows.IsCanonical(text, &t) {
+				return append(dst, text...), nil
+			}
 			out, err := conv.AppendScalar(dst, v, &t)
 			if err == nil && out[len(dst)] == '"' { // these strings have no escapes
 				out = append(out[:len(dst)], out[len(dst)+1:len(out)-1]...)
@@ -124,6 +127,15 @@ var (
 	arrayEscapes = [256]byte{'"': '"', '\\': '\\'}
 	copyEscapes  = [256]byte{'\t': 't', '\n': 'n', '\r': 'r', '\\': '\\'}
 )
+
+func needsEscapes(text []byte, escapes *[256]byte) bool {
+	for b, e := range escapes {
+		if e != 0 && bytes.IndexByte(text, byte(b)) >= 0 {
+			return true
+		}
+	}
+	return false
+}
 
 func appendEscaped(dst, text []byte, escapes *[256]byte) []byte {
 	start := 0

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// A chunk of changes takes about this much memory before it is written. With a key, a larger chunk folds better.
 const (
-	appendChunk = 8 << 20
-	upsertChunk = 64 << 20
-	changeBytes = 128 // of a change itself
+	// chunkBytes is about how much memory changes take before they are written, and changeBytes is the size of a change itself.
+	chunkBytes, changeBytes = 8 << 20, 128
+	// foldingBytes takes the place of chunkBytes with a key, because more changes fold better.
+	foldingBytes = 64 << 20
 )
 
 // writer writes the rows of one commit.
@@ -25,6 +25,8 @@ type writer struct {
 	to     *target
 	out    *publish.Output
 	buffer []byte
+	// escapes is set if the text of the current chunk has a character that COPY escapes.
+	escapes bool
 }
 
 func write(ctx context.Context, to *target, out *publish.Output) error {
@@ -37,18 +39,60 @@ func write(ctx context.Context, to *target, out *publish.Output) error {
 	}
 	conv := to.Converter()
 	w := &writer{decoder: newDecoder(t, conv, to.Changelog), to: to, out: out}
-	err = w.writeChunks(ctx)
+	done := false
+	if len(w.key) > 0 {
+		done, err = w.tryFolded(ctx)
+	}
+	if !done && err == nil {
+		conv.Dropped = 0
+		err = w.writeChunks(ctx)
+	}
 	out.DroppedFields = uint64(conv.Dropped)
 	return err
 }
 
+// tryFolded writes the rows without keeping those that later ones replace, so its memory follows the number of keys. It cannot name a
+// row that fails, so it then undoes its work and reports false.
+func (w *writer) tryFolded(ctx context.Context) (bool, error) {
+	failure, err := w.underSavepoint(ctx, func() error {
+		w.reserve(foldingBytes / 2)
+		f := w.newFolding()
+		err := w.out.Rows(ctx, func(r publish.Row) error {
+			c, err := w.decode(r)
+			if err != nil {
+				return err
+			}
+			if f.add(c); f.memory() < foldingBytes {
+				return nil
+			}
+			if f.compact(); f.memory() > foldingBytes/2 {
+				err, f = w.executeFolded(ctx, f), w.newFolding()
+				w.reset()
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return w.executeFolded(ctx, f)
+	})
+	return failure == nil, err
+}
+
+// reserve gives the decoder room for the commit's rows, but at most size bytes each for text and for cells.
+func (w *writer) reserve(size int) {
+	n := min(int(w.out.Records())*len(w.columns), size/cellBytes)
+	w.text, w.cells = make([]byte, 0, n*cellBytes), make([]cell, 0, n)
+}
+
+// writeChunks keeps the rows of each chunk until it is written, so that it can reject single ones.
 func (w *writer) writeChunks(ctx context.Context) error {
-	size, limit, overhead := 0, appendChunk, changeBytes+8*len(w.columns)
+	size, limit, overhead := 0, chunkBytes, changeBytes+cellBytes*len(w.columns)
 	if len(w.key) > 0 {
-		limit = upsertChunk
+		limit = foldingBytes
 	}
 	chunk := make([]change, 0, min(int(w.out.Records()), limit/overhead/2))
-	w.cells = make([]cell, 0, cap(chunk)*len(w.columns))
+	w.reserve(limit / 4)
 	err := w.out.Rows(ctx, func(r publish.Row) error {
 		c, err := w.decode(r)
 		if err == nil {
@@ -57,7 +101,7 @@ func (w *writer) writeChunks(ctx context.Context) error {
 			err = w.reject(ctx, r, rejection.Error())
 		}
 		if size += len(r.Key) + len(r.Value) + overhead; err == nil && size+len(w.text) >= limit {
-			err = w.apply(ctx, chunk)
+			err = w.applyChunk(ctx, chunk)
 			chunk, size = chunk[:0], 0
 			w.reset()
 		}
@@ -66,7 +110,27 @@ func (w *writer) writeChunks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return w.applyChunk(ctx, chunk)
+}
+
+func (w *writer) applyChunk(ctx context.Context, chunk []change) error {
+	w.escapes = needsEscapes(w.text, &copyEscapes)
 	return w.apply(ctx, chunk)
+}
+
+// underSavepoint calls write. If that fails because of the rows' data, it undoes the writes and returns the failure.
+func (w *writer) underSavepoint(ctx context.Context, write func() error) (failure, err error) {
+	if err := cmp.Or(w.to.db.exec(ctx, "SAVEPOINT chunk"), publish.At(ctx, crashpoint.Producing)); err != nil {
+		return nil, err
+	}
+	switch err := write(); {
+	case err == nil:
+		return nil, w.to.db.exec(ctx, "RELEASE chunk")
+	case causedByData(err) || errors.As(err, new(*rows.Rejection)):
+		return err, w.to.db.exec(ctx, "ROLLBACK TO chunk; RELEASE chunk")
+	default:
+		return nil, err
+	}
 }
 
 // apply writes changes under a savepoint. If their data fails, it applies each half in turn, and rejects only a change that fails alone.
@@ -74,17 +138,8 @@ func (w *writer) apply(ctx context.Context, changes []change) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	if err := cmp.Or(w.to.db.exec(ctx, "SAVEPOINT chunk"), publish.At(ctx, crashpoint.Producing)); err != nil {
-		return err
-	}
-	failure := w.execute(ctx, changes)
-	if failure == nil {
-		return w.to.db.exec(ctx, "RELEASE chunk")
-	}
-	if !causedByData(failure) {
-		return failure
-	}
-	if err := w.to.db.exec(ctx, "ROLLBACK TO chunk; RELEASE chunk"); err != nil {
+	failure, err := w.underSavepoint(ctx, func() error { return w.execute(ctx, changes) })
+	if failure == nil || err != nil {
 		return err
 	}
 	if half := len(changes) / 2; half > 0 {

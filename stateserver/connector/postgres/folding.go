@@ -1,0 +1,85 @@
+package postgres
+
+import "slices"
+
+// folding combines the changes of each key, in order.
+type folding struct {
+	*decoder
+	index map[string]int
+	// By key: the row that deletes it, and the row to write after that. Either may be nil.
+	deletes, writes [][]cell
+	scratch         []byte
+}
+
+// keyBytes is about what a folding needs for each key, besides its rows.
+const keyBytes = 100
+
+func (d *decoder) newFolding() *folding { return &folding{decoder: d, index: map[string]int{}} }
+
+func (f *folding) add(c change) {
+	f.scratch = f.scratch[:0]
+	for _, column := range f.key {
+		f.scratch = append(append(f.scratch, f.bytes(c.cells[column])...), 0)
+	}
+	i, seen := f.index[string(f.scratch)]
+	if !seen {
+		i, f.index[string(f.scratch)] = len(f.writes), len(f.writes)
+		f.deletes, f.writes = append(f.deletes, nil), append(f.writes, nil)
+	}
+	if c.deletes {
+		f.deletes[i], f.writes[i] = c.cells, nil
+	} else {
+		f.writes[i] = overlay(f.writes[i], c.cells)
+	}
+}
+
+// overlay fills the absent cells of a newer row from an older one, and changes neither.
+func overlay(older, newer []cell) []cell {
+	if older == nil || !slices.Contains(newer, absent) {
+		return newer
+	}
+	newer = slices.Clone(newer)
+	for i, c := range older {
+		if newer[i] == absent {
+			newer[i] = c
+		}
+	}
+	return newer
+}
+
+// result returns one row for each key, the keys to delete, and the rows to write after that.
+func (f *folding) result() (keys, deletes, writes [][]cell) {
+	keys, writes = slices.Clone(f.writes), make([][]cell, 0, len(f.writes))
+	for i, write := range f.writes {
+		if f.deletes[i] != nil {
+			keys[i], deletes = f.deletes[i], append(deletes, f.deletes[i])
+		}
+		if write != nil {
+			writes = append(writes, write)
+		}
+	}
+	return keys, deletes, writes
+}
+
+// memory returns about how many bytes the folding takes, including replaced changes.
+func (f *folding) memory() int { return f.size() + keyBytes*len(f.writes) }
+
+// compact frees the decoder's memory of the changes that later ones have replaced.
+func (f *folding) compact() {
+	text, cells := make([]byte, 0, cap(f.text)), make([]cell, 0, cap(f.cells))
+	for _, all := range [][][]cell{f.deletes, f.writes} {
+		for i, row := range all {
+			for _, c := range row {
+				if c != absent && c != null {
+					text = append(text, f.bytes(c)...)
+					c = cell{int32(len(text)) - (c.end - c.start), int32(len(text))}
+				}
+				cells = append(cells, c)
+			}
+			if row != nil {
+				all[i] = cells[len(cells)-len(row):]
+			}
+		}
+	}
+	f.text, f.cells = text, cells
+}
