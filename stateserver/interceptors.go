@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -45,7 +46,7 @@ func (s *Server) guard(port *intake.Port) []grpc.ServerOption {
 		grpc.MaxHeaderListSize(maxHeaderBytes), grpc.ConnectionTimeout(connectTimeout),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingAfter, Timeout: pingTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: leastPing, PermitWithoutStream: true}),
-		grpc.ForceServerCodecV2(grpccodec.Codec{}),
+		grpc.ForceServerCodecV2(grpccodec.Codec{}), experimental.BufferPool(grpccodec.Buffers()),
 		grpc.ChainStreamInterceptor(s.countStreams, port.Stream),
 		grpc.UnknownServiceHandler(unknownMethod),
 	}

@@ -55,6 +55,9 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 // Join returns the pieces of a message as one buffer, which the caller must free.
 func Join(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buffers) }
 
+// Buffers returns the pool, for the frames of a connection. Unlike gRPC's pool, it does not clear a buffer before a frame is read into it.
+func Buffers() mem.BufferPool { return buffers }
+
 // buffers are those of all connections.
 var buffers = new(pool)
 

@@ -60,15 +60,14 @@ func (b *planner) assignerOf(source int) *rounds.Function {
 
 // edgeRowsOf makes rows whose bytes go on an edge as they are.
 func edgeRowsOf(s *simplev1.Step) rounds.Reader {
-	k, plain := s.GetKafkaSource(), rowsOf(hasKeys(s), false, false)
+	k, keys := s.GetKafkaSource(), hasKeys(s)
 	decoded, headers := s.GetConnectorSource() != nil || k.GetProperties()[chain.FormatProperty] != "", k.GetWithHeaders()
-	if !decoded && !headers {
-		return plain
-	}
 	return func() func(*slot.Run, int) row {
-		read, list := plain(), []byte(nil)
-		return func(run *slot.Run, i int) row {
-			r := read(run, i)
+		var list []byte
+		return func(run *slot.Run, i int) (r row) {
+			if r.Value = run.Value(i); keys {
+				r.Key = run.Key(i)
+			}
 			if why := run.Unreadable(i); why != nil || decoded && len(r.Value) > maxEdgeRow {
 				r.Value = markUnreadable(r.Value, why)
 			}
