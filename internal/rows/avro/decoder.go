@@ -208,11 +208,30 @@ func (d *decoder) record(w, r *node) decode {
 	}
 	for i, child := range w.children {
 		if fields[i].value == nil {
-			fields[i] = field{w.Fields[i].Name, nil, d.compile(child, child)}
+			fields[i] = field{w.Fields[i].Name, nil, d.skip(child)}
 		}
 	}
 	*compiled = d.object(fields)
 	return *compiled
+}
+
+// skip consumes a value that the reader has no field for. The caller drops whatever it appends.
+func (d *decoder) skip(w *node) decode {
+	switch size := int64(widths[w.Type] / 8); w.Type {
+	case "int", "long":
+		return func(dst []byte) ([]byte, error) { d.long(); return dst, nil }
+	case "float", "double":
+		return func(dst []byte) ([]byte, error) { d.take(size); return dst, nil }
+	case "string", "bytes":
+		return func(dst []byte) ([]byte, error) { d.take(d.long()); return dst, nil }
+	case "union":
+		branches := make([]decode, len(w.children))
+		for i, branch := range w.children {
+			branches[i] = d.skip(branch)
+		}
+		return d.choice(branches)
+	}
+	return d.compile(w, w)
 }
 
 func (d *decoder) defaultOf(record *node, i int) decode {

@@ -52,6 +52,17 @@ rowstest.show([fastavro.schemaless_reader(io.BytesIO(bytes.fromhex(sys.argv[1])[
 	expect(t, decode(t, d, encode(e, `{"gone":{},"old":3,"e":"A"}`)), `mismatch: field "u"`)
 }
 
+func TestAvro_SkipsFieldsThatTheReaderLacks(t *testing.T) {
+	const record = `{"type":"record","name":"R","fields":[%s{"name":"kept","type":"int"}]}`
+	r := registrytest.Start(t)
+	d := decoder(t, r, "registry.schema="+fmt.Sprintf(record, ""))
+	for typ, payload := range map[string]string{`"long"`: "8001", `"float"`: "0000803f", `"double"`: "000000000000f03f", `["null","string"]`: "02046869", `"boolean"`: "01"} {
+		id := r.Register("s", "AVRO", fmt.Sprintf(record, `{"name":"gone","type":`+typ+`},`))
+		expect(t, decode(t, d, fmt.Sprintf("%010x%s0e", id, payload)), `{"kept":7}`)
+		expect(t, decode(t, d, fmt.Sprintf("%010x%s", id, payload[:2])), "ends before")
+	}
+}
+
 func TestAvro_Payloads(t *testing.T) {
 	r := registrytest.Start(t)
 	for _, c := range [][3]string{
