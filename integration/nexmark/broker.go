@@ -50,14 +50,17 @@ func freeKafkaPort() (int, error) {
 	return 0, fmt.Errorf("found no free ports for Kafka between %d and %d; give the address of a broker with -kafka", from, until)
 }
 
-// input is a topic with events, and the results that the queries must have over it.
+// input is a topic or a file with events, and the results that the queries must have over it.
 type input struct {
-	topic    string
-	expected map[string]oracle.Result
+	topic, file string
+	expected    map[string]oracle.Result
 }
 
-// prepare fills the topic for the options unless an earlier run has done so, and computes the results of the queries.
-func prepare(ctx context.Context, servers string, o generator.Options, queries []string) (*input, error) {
+// prepare writes an input, and computes the results of the queries.
+func (b *bench) prepare(ctx context.Context, o inputKey, queries []string) (*input, error) {
+	if o.orders != "" {
+		return b.prepareOrders(ctx, o, queries)
+	}
 	in := &input{topic: "nexmark-" + strconv.FormatInt(o.Events, 10), expected: map[string]oracle.Result{}}
 	if o.Large {
 		in.topic += "-large"
@@ -65,37 +68,46 @@ func prepare(ctx context.Context, servers string, o generator.Options, queries [
 	if o.Even {
 		in.topic += "-even"
 	}
-	fmt.Fprintln(os.Stderr, "preparing", in.topic)
-	client, err := kgo.NewClient(kgo.SeedBrokers(servers), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerBatchMaxBytes(256<<10), kgo.MaxBufferedRecords(50_000))
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	admin := kadm.NewClient(client)
-	_, err = admin.CreateTopic(ctx, generator.Partitions, 1, nil, in.topic)
-	exists := errors.Is(err, kerr.TopicAlreadyExists)
-	if err != nil && !exists {
-		return nil, fmt.Errorf("create the topic %s: %w", in.topic, err)
-	}
-	o.Large = o.Large && !exists // the oracle needs no details
-	all, produced, i := oracle.New(), kgo.AbortingFirstErrPromise(client), 0
-	for event, text := range generator.Events(o) {
+	all := oracle.New()
+	for event := range generator.Events(generator.Options{Events: o.Events, Even: o.Even}) { // the oracle needs no details
 		all.Add(event)
-		if !exists {
-			client.Produce(ctx, &kgo.Record{Topic: in.topic, Partition: int32(i % generator.Partitions), Value: text}, produced.Promise())
-		}
-		i++
-	}
-	if err := errors.Join(client.Flush(ctx), produced.Err()); err != nil {
-		return nil, fmt.Errorf("fill the topic %s: %w", in.topic, err)
 	}
 	for _, query := range queries {
 		if _, done := in.expected[query]; !done {
 			in.expected[query] = all.Expect(query)
 		}
 	}
-	return in, checkLength(ctx, admin, in.topic, o.Events)
+	return in, fill(ctx, b.servers, in.topic, o.Events, func(produce func([]byte)) {
+		for _, text := range generator.Events(o.Options) {
+			produce(text)
+		}
+	})
+}
+
+// fill creates a topic with the n values that generate produces, unless an earlier run has done so.
+func fill(ctx context.Context, servers, topic string, n int64, generate func(produce func([]byte))) error {
+	fmt.Fprintln(os.Stderr, "preparing", topic)
+	client, err := kgo.NewClient(kgo.SeedBrokers(servers), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerBatchMaxBytes(256<<10), kgo.MaxBufferedRecords(50_000))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	if _, err = admin.CreateTopic(ctx, generator.Partitions, 1, nil, topic); errors.Is(err, kerr.TopicAlreadyExists) {
+		return checkLength(ctx, admin, topic, n)
+	} else if err != nil {
+		return fmt.Errorf("create the topic %s: %w", topic, err)
+	}
+	produced, i := kgo.AbortingFirstErrPromise(client), 0
+	generate(func(value []byte) {
+		client.Produce(ctx, &kgo.Record{Topic: topic, Partition: int32(i % generator.Partitions), Value: value}, produced.Promise())
+		i++
+	})
+	if err := errors.Join(client.Flush(ctx), produced.Err()); err != nil {
+		return fmt.Errorf("fill the topic %s: %w", topic, err)
+	}
+	return checkLength(ctx, admin, topic, n)
 }
 
 // checkLength finds a topic that an interrupted run has left incomplete.

@@ -16,7 +16,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-io/holdfast/integration/nexmark/generator"
 	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
@@ -28,7 +27,7 @@ type bench struct {
 	servers       string
 	// scratch has the data of Kafka and of the turns, and is removed at the end.
 	scratch string
-	inputs  map[generator.Options]*input
+	inputs  map[inputKey]*input
 	began   time.Time
 	turns   []turn
 }
@@ -126,7 +125,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.scratch)) }()
-	queries := map[generator.Options][]string{}
+	queries := map[inputKey][]string{}
 	for _, g := range b.plan {
 		for _, r := range g.rows {
 			if r.query != idle {
@@ -141,9 +140,9 @@ func (b *bench) run(ctx context.Context) (err error) {
 		}
 		defer func() { err = errors.Join(err, stop()) }()
 	}
-	b.inputs = map[generator.Options]*input{}
-	for options, names := range queries {
-		if b.inputs[options], err = prepare(ctx, b.servers, options, names); err != nil {
+	b.inputs = map[inputKey]*input{}
+	for key, names := range queries {
+		if b.inputs[key], err = b.prepare(ctx, key, names); err != nil {
 			return err
 		}
 	}
@@ -188,7 +187,7 @@ func (b *bench) takeTurn(ctx context.Context, s system, r row, events, round int
 		return nil
 	}
 	began, ticks := time.Now(), machine.ReadTicks()
-	switch err := b.measure(ctx, s, r, &t); {
+	switch err := withFixtures(ctx, func(f *fixtures) error { return b.measure(f, s, r, &t) }); {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, errUnsupported):

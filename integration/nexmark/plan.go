@@ -25,8 +25,8 @@ type row struct {
 func parseRow(text string) (row, error) {
 	words := strings.Split(text, ":")
 	r := row{query: words[0], backend: "filesystem", parallelism: 1}
-	if text != idle && !slices.Contains(oracle.Queries, r.query) {
-		return r, fmt.Errorf("a row must be %s or begin with one of %s, got %q", idle, strings.Join(oracle.Queries, ", "), text)
+	if queries := slices.Concat(oracle.Queries, oracle.ConnectorQueries); text != idle && !slices.Contains(queries, r.query) {
+		return r, fmt.Errorf("a row must be %s or begin with one of %s, got %q", idle, strings.Join(queries, ", "), text)
 	}
 	for _, word := range words[1:] {
 		switch n, err := strconv.Atoi(word); {
@@ -133,7 +133,21 @@ func parseGroup(text string, events, rounds int64) (group, error) {
 	return g, nil
 }
 
-// input returns the options with which the generator produces the row's events.
-func (r row) input(events int64) generator.Options {
-	return generator.Options{Events: events, Large: r.large, Even: r.even}
+// inputKey tells the inputs of a run apart.
+type inputKey struct {
+	generator.Options
+	// orders is the format of an input that has orders instead of auction events.
+	orders string
 }
+
+func (r row) input(events int64) inputKey {
+	key := inputKey{Options: generator.Options{Events: events, Large: r.large, Even: r.even}}
+	if format := strings.TrimSuffix(r.query, "-key"); format == "avro" || format == "csv" {
+		key.orders = format
+	} else if r.ofConnectors() {
+		key.orders = "json"
+	}
+	return key
+}
+
+func (r row) ofConnectors() bool { return slices.Contains(oracle.ConnectorQueries, r.query) }

@@ -31,6 +31,9 @@ type spread struct {
 	Max    float64 `json:"max"`
 }
 
+// IsZero reports whether the figure does not apply, so that the report leaves it out.
+func (s spread) IsZero() bool { return s.Max == 0 }
+
 func spreadOf[T any](all []T, figure func(T) float64) spread {
 	var values []float64
 	for _, one := range all {
@@ -56,6 +59,8 @@ type figures struct {
 	Cores         spread `json:"cores"`
 	NodesPart     spread `json:"nodes_part"`
 	PeakBytes     spread `json:"peak_bytes"`
+	DatabasePart  spread `json:"database_part,omitzero"`
+	Files         spread `json:"files,omitzero"`
 }
 
 // ratio has the figures of a system divided by those of a peer, round by round.
@@ -78,7 +83,7 @@ type mean struct {
 
 // comparisons are the ratios that are reported. Where a system has several peers, the better peer in each row counts.
 var comparisons = []struct{ system, peers string }{
-	{"go", "flink"}, {"go", "loop"}, {"java", "flink"}, {"typescript", "flink"}, {"python", "flink"},
+	{"go", "flink"}, {"go", "loop"}, {"go", "psql"}, {"java", "flink"}, {"typescript", "flink"}, {"python", "flink"},
 	{"python", "python-released"}, {"python", "quix"}, {"python", "bytewax"}, {"python", "quix or bytewax"}, {"nodes", "nodes-released"},
 }
 
@@ -101,7 +106,7 @@ func (r *report) summarize(turns []turn) {
 	for _, s := range order {
 		r.Rows = append(r.Rows, figures{
 			s, spreadOf(of[s], turn.perCoreSecond), spreadOf(of[s], turn.perSecond), spreadOf(of[s], turn.cores),
-			spreadOf(of[s], turn.nodesPart), spreadOf(of[s], turn.memory),
+			spreadOf(of[s], turn.nodesPart), spreadOf(of[s], turn.memory), spreadOf(of[s], turn.databasePart), spreadOf(of[s], turn.files),
 		})
 	}
 	for _, c := range comparisons {

@@ -30,6 +30,7 @@ var systems = []system{
 	{name: "python-released", folder: "python", nodes: true, released: true},
 	{name: "quix", folder: "python"},
 	{name: "bytewax", folder: "python"},
+	{name: "psql", folder: "psql"},
 	{name: "nodes", nodes: true},
 	{name: "nodes-released", nodes: true, released: true},
 }
@@ -50,6 +51,10 @@ func (s system) runs(r row) bool {
 	switch {
 	case s.folder == "" || r.query == idle:
 		return s.folder == "" && r.query == idle
+	case s.name == "psql":
+		return r.query == "append"
+	case r.ofConnectors():
+		return s.name == "go" || s.name == "flink" || r.query == "upsert" && (s.name == "python" || s.name == "quix")
 	case s.name == "loop":
 		return r.parallelism == 1 && r.backend == "filesystem"
 	}

@@ -52,13 +52,35 @@ func processorTimeOf(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The 14th and 15th field after the command's name are the times of children that were waited for, in ticks of 10 ms.
+	children, err := statTimes(raw, childrenTimes)
+	return time.Duration(own.Nano()) + children, err
+}
+
+// A file stat has user and system times at these indexes after the command's name: its own, and those of children that were waited for.
+const ownTimes, childrenTimes = 11, 13
+
+// statTimes adds the two times at an index, which are in ticks of 10 ms.
+func statTimes(raw []byte, index int) (time.Duration, error) {
 	fields := strings.Fields(string(raw[strings.LastIndexByte(string(raw), ')')+1:]))
 	var user, system int64
-	if _, err := fmt.Sscan(fields[13]+" "+fields[14], &user, &system); err != nil {
+	if _, err := fmt.Sscan(fields[index]+" "+fields[index+1], &user, &system); err != nil {
 		return 0, err
 	}
-	return time.Duration(own.Nano()) + time.Duration(user+system)*10*time.Millisecond, nil
+	return time.Duration(user+system) * 10 * time.Millisecond, nil
+}
+
+// compilerTime returns the processor time of the threads with which JVMs compile.
+func compilerTime(pids ...int) (sum time.Duration) {
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid)) // the pattern is valid
+		for _, thread := range threads {
+			if raw, _ := os.ReadFile(thread); strings.Contains(string(raw), " CompilerThre)") { // a thread may have ended
+				taken, _ := statTimes(raw, ownTimes)
+				sum += taken
+			}
+		}
+	}
+	return sum
 }
 
 // peaks has the highest resident memory of each process, in bytes.

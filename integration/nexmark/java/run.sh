@@ -25,14 +25,19 @@ case "${1:-} ${2:-}" in
     mkdir -p "$3"
     { cat "$here/flink/imports.txt"; grep -v '^import io\.holdfast\.' "$here/Queries.java"; } >"$3/Queries.java"
     javac -proc:none -nowarn -cp "${FLINK_LIB:?must name the directory with the jars of Flink}/*" -d "$3/flink-classes" \
-      "$3/Queries.java" "$here/Event.java" "$here/flink/Engine.java"
+      "$3/Queries.java" "$here/Event.java" "$here"/flink/*.java
     ;;
   "run java")
     exec java -Xmx4g -cp "$3/classes:$(cat "$3/classpath")" Queries "${@:4}"
     ;;
   "run flink")
-    exec java -Xms4g -Xmx4g --add-opens=java.base/{java.{util,lang,io,net,nio,time,util.concurrent.atomic},sun.nio.ch}=ALL-UNNAMED \
-      -cp "$3/flink-classes:${FLINK_LIB:?must name the directory with the jars of Flink}/*" Queries "${@:4}"
+    case $6 in
+      # These queries have little state. The heap is touched in advance, so that its page faults are not measured.
+      append | upsert | parquet | avro* | csv) main=Connectors heap=(-Xms1g -Xmx1g -XX:+AlwaysPreTouch) ;;
+      *) main=Queries heap=(-Xms4g -Xmx4g) ;;
+    esac
+    exec java "${heap[@]}" --add-opens=java.base/{java.{util,lang,io,net,nio,time,util.concurrent.atomic},sun.nio.ch}=ALL-UNNAMED \
+      -cp "$3/flink-classes:${FLINK_LIB:?must name the directory with the jars of Flink}/*" "$main" "${@:4}"
     ;;
   *)
     echo "usage: run.sh fetch DIR | build java|flink OUT | run java|flink OUT ARGS..." >&2

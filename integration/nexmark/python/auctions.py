@@ -1,5 +1,6 @@
 """What the programs for Holdfast, Quix Streams and Bytewax share: the arguments, the events, and the two lines of output."""
 
+import os
 import sys
 from typing import NoReturn, TypedDict
 
@@ -14,6 +15,10 @@ KINDS = (AUCTION, BID) if QUERY in ("join", "interval", "left-interval") else (P
 PEER_DELAY_MS = 4000 + EVENTS // 50
 """How far events may be out of order in Quix Streams and Bytewax. Neither has a watermark that waits for the slowest partition,
 so their windows must also allow for the partitions drifting apart: by a fifth of the input's event time."""
+
+PASSES = "warm", "measured"
+"""The query upsert reads its orders twice, and writes them to these tables."""
+DATABASE = os.environ.get("NEXMARK_DATABASE", "")
 
 SKIPPED = 3  # the exit status for a row that a system cannot run
 
@@ -67,6 +72,15 @@ def wanted(event: Event) -> bool:
     if read == HALF:
         print("HALF", flush=True)
     return event["kind"] in KINDS
+
+
+def count_order(_: object) -> bool:
+    """Prints HALF at the first order of the second pass. As a filter it lets everything through."""
+    global read
+    if read == HALF:
+        print("HALF", flush=True)
+    read += 1
+    return True
 
 
 def tally(number: int) -> bool:

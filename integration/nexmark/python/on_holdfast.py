@@ -15,15 +15,18 @@ import holdfast as hf
 TEN_SECONDS = timedelta(seconds=10)
 
 
-def read(env: hf.StreamExecutionEnvironment, uid: str) -> hf.DataStream:
+def topic() -> hf.KafkaSource:
     offsets = hf.KafkaOffsetsInitializer
-    source = hf.KafkaSource(
+    return hf.KafkaSource(
         auctions.TOPIC, {"bootstrap.servers": auctions.SERVERS}, starting_offsets=offsets.earliest(), bounded=offsets.latest()
     )
+
+
+def read(env: hf.StreamExecutionEnvironment, uid: str) -> hf.DataStream:
     has_json = hasattr(hf, "JsonDeserializationSchema")
     deserializer = hf.JsonDeserializationSchema() if has_json else lambda record: json.loads(record.value())
     times = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(seconds=4))
-    events = env.from_source(source, deserializer, uid=uid)
+    events = env.from_source(topic(), deserializer, uid=uid)
     return events.assign_timestamps_and_watermarks(times.with_timestamp_assigner(lambda event: event["time"]))
 
 
@@ -109,13 +112,29 @@ def top(bids: hf.DataStream) -> hf.DataStream:
     return counts.window_all(windows).aggregate(Highest(), uid="top").flat_map(lambda highest: highest)
 
 
-def main() -> None:
+def environment() -> hf.StreamExecutionEnvironment:
     os.environ["HOLDFAST_STATE_BACKEND_TYPE"] = auctions.BACKEND
     os.environ["HOLDFAST_EXECUTION_CHECKPOINTING_DIR"] = auctions.DIRECTORY
     os.environ["HOLDFAST_EXECUTION_CHECKPOINTING_INCREMENTAL"] = "true"
     env = hf.StreamExecutionEnvironment.get_execution_environment()
     env.enable_checkpointing(1000)
     env.set_parallelism(auctions.PARALLELISM)
+    return env
+
+
+def upsert(table_name: str) -> None:
+    env = environment()
+    orders = env.from_source(topic(), hf.JsonDeserializationSchema(), uid="orders").filter(auctions.count_order)
+    orders.sink_to(hf.PostgresSink(f"postgres://postgres@{auctions.DATABASE}/shop", table_name, key="customer"))
+    env.execute(f"{auctions.JOB}-{table_name}")
+
+
+def main() -> None:
+    if auctions.QUERY == "upsert":
+        for name in auctions.PASSES:
+            upsert(name)
+        return auctions.print_result()
+    env = environment()
     queries: dict[str, Callable[[hf.DataStream], Any]] = {
         "map": lambda bids: bids.map(auctions.convert),
         "sliding": sliding,

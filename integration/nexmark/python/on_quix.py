@@ -14,6 +14,7 @@ from quixstreams import Application, State
 from quixstreams.dataframe import StreamingDataFrame
 from quixstreams.dataframe.windows import Count
 from quixstreams.models.serializers import JSONDeserializer
+from quixstreams.sinks.community.postgresql import PostgreSQLSink
 
 MARKER = -1  # the kind of an event that marks the end
 MARKERS = 64  # with different keys, so that each partition gets some
@@ -112,14 +113,38 @@ def delete_own_topics() -> None:
             deleted.result()
 
 
+def application(group: str) -> Application:
+    return Application(
+        broker_address=auctions.SERVERS, consumer_group=group, auto_offset_reset="earliest", commit_interval=1.0,
+        state_dir=auctions.DIRECTORY.removeprefix("file://"), loglevel="WARNING",
+    )
+
+
+def upsert(table: str) -> None:
+    def count_until_end(order: object) -> None:
+        auctions.count_order(order)
+        if auctions.read % auctions.HALF == 0:
+            app.stop()
+
+    app = application(f"{auctions.JOB}-{table}")
+    host, port = auctions.DATABASE.split(":")
+    sink = PostgreSQLSink(
+        host, int(port), "shop", "postgres", "", table,
+        schema_auto_update=False, primary_key_columns="customer", upsert_on_primary_key=True, include_metadata=False,
+    )
+    app.dataframe(app.topic(auctions.TOPIC, value_deserializer=deserializer())).update(count_until_end).sink(sink)
+    app.run()
+
+
 def main() -> None:
     if auctions.QUERY == "top":
         auctions.skip("Quix Streams allows no second group_by behind the first, which the query top needs")
     auctions.skip_unless_for_peers()
-    app = Application(
-        broker_address=auctions.SERVERS, consumer_group=auctions.JOB, auto_offset_reset="earliest", commit_interval=1.0,
-        state_dir=auctions.DIRECTORY.removeprefix("file://"), loglevel="WARNING",
-    )
+    if auctions.QUERY == "upsert":
+        for name in auctions.PASSES:
+            upsert(name)
+        return auctions.print_result()
+    app = application(auctions.JOB)
     query(app, app.dataframe(app.topic(auctions.TOPIC, value_deserializer=deserializer()))).filter(auctions.tally)
     app.run()
     auctions.print_result()

@@ -14,10 +14,24 @@ import (
 func main() { program.Main(execute) }
 
 func execute(run *program.Run) error {
+	if query, ok := connectorQueries[run.Query]; ok {
+		return executeTwice(run, query)
+	}
 	query, ok := queries[run.Query]
 	if !ok {
 		return fmt.Errorf("there is no query %q; README.md of the benchmark lists them", run.Query)
 	}
+	env := environmentOf(run)
+	all := holdfast.FromSource(env, "events", topicOf(run), func(r holdfast.Record) (event, error) {
+		run.Read()
+		return holdfast.JSON[event](r)
+	})
+	times := holdfast.ForBoundedOutOfOrderness[event](4 * time.Second).WithTimestampAssigner(func(e event, _ int64) int64 { return e.Time })
+	tally(run, query(holdfast.AssignTimestampsAndWatermarks(all, times)))
+	return env.Execute(context.Background(), run.Job)
+}
+
+func environmentOf(run *program.Run) *holdfast.StreamExecutionEnvironment {
 	env := holdfast.GetExecutionEnvironment()
 	env.EnableCheckpointing(time.Second)
 	env.EnableIncrementalCheckpoints(true)
@@ -25,17 +39,17 @@ func execute(run *program.Run) error {
 	env.SetStateBackend(holdfast.NamedStateBackend{Name: run.Backend})
 	env.SetCheckpointStorage(run.Dir)
 	env.SetParallelism(run.Parallelism)
+	return env
+}
 
-	source := kafka.NewSource(run.Topic, kafka.Properties{"bootstrap.servers": run.Servers}).
-		WithStartingOffsets(kafka.Earliest()).WithBounded(kafka.Latest())
-	all := holdfast.FromSource(env, "events", source, func(r holdfast.Record) (event, error) {
-		run.Read()
-		return holdfast.JSON[event](r)
-	})
-	times := holdfast.ForBoundedOutOfOrderness[event](4 * time.Second).WithTimestampAssigner(func(e event, _ int64) int64 { return e.Time })
-	holdfast.Filter(query(holdfast.AssignTimestampsAndWatermarks(all, times)), "tally", holdfast.FilterFunc[int64](func(n int64) (bool, error) {
+func topicOf(run *program.Run) *kafka.Source {
+	return kafka.NewSource(run.Topic, kafka.Properties{"bootstrap.servers": run.Servers}).WithStartingOffsets(kafka.Earliest()).WithBounded(kafka.Latest())
+}
+
+// tally adds the numbers to the result of the run.
+func tally(run *program.Run, results numbers) {
+	holdfast.Filter(results, "tally", holdfast.FilterFunc[int64](func(n int64) (bool, error) {
 		run.Emit(n)
 		return false, nil
 	})).Print()
-	return env.Execute(context.Background(), run.Job)
 }

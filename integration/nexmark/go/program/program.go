@@ -20,9 +20,9 @@ type Run struct {
 	read, count, sum atomic.Int64
 }
 
-// Read counts an event, and prints HALF in the middle of the input.
+// Read counts an event, and prints HALF at the first one of the second half.
 func (r *Run) Read() {
-	if r.read.Add(1) == r.Events/2 {
+	if r.read.Add(1) == r.Events/2+1 {
 		fmt.Println("HALF")
 	}
 }
