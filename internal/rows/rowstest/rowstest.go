@@ -55,7 +55,7 @@ rowstest.show(pq.read_table(sys.argv[1], page_checksum_verification=True).to_pyl
 func DuckDB(t testing.TB, query string, parameters ...string) []string {
 	t.Helper()
 	return Python(t, `import sys, rowstest, duckdb
-result = duckdb.connect(config={"autoinstall_known_extensions": False}).execute(sys.argv[1], sys.argv[2:])
+result = duckdb.connect(config={"autoinstall_known_extensions": False}).execute("SET enable_progress_bar = false").execute(sys.argv[1], sys.argv[2:])
 names = [column[0] for column in result.description]
 rowstest.show(dict(zip(names, row)) for row in result.fetchall())`, append([]string{query}, parameters...)...)
 }
