@@ -124,7 +124,7 @@ sample: build-bench build-next venv-python ## one part in SAMPLE_PARTS of what `
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
-release-check: build-released verify test-all test-upgrade generated race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
+release-check: build-released verify test-all test-upgrade generated race planted conformance conformance-planted model-full matrix savepoints restores large-state large-files crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
 
 .PHONY: test-unit
 test-unit: ## packages other than integration, no network (limit UNIT_LIMIT)
@@ -193,7 +193,8 @@ conformance-planted: venv-python ## plants the bugs of clients/conformance/DESIG
 	HOLDFAST_TEST_PLANTED=1 scripts/gotest.sh 'planted bugs of clients' $(CONFORMANCE_LIMIT) ./clients/conformance/protocol ./clients/conformance/simple -- -run='^TestPlanted$$' -count=1 -v $(TEST_ARGS)
 
 # The packages whose hottest functions have limits.
-INSTRUCTIONS_PKGS := ./clients/go ./clients/go/kafka/internal/fetch ./internal/engine/rounds ./internal/engine/workingcopy ./stateserver/backend/filesystem
+INSTRUCTIONS_PKGS := ./clients/go ./clients/go/kafka/internal/fetch ./internal/engine/rounds ./internal/engine/workingcopy ./stateserver/backend/filesystem \
+  ./stateserver/connector/kafka
 
 .PHONY: instructions
 instructions: ## count instructions and allocations of the record path, and write them as the new limits
@@ -227,6 +228,11 @@ restores: build ## jobs with output that nobody has published, restored in every
 large-state: build ## a node under a hard limit of memory with a state five times as large (minutes, 3 GB of disk)
 	HOLDFAST_TEST_LARGE_STATE=1 HOLDFAST_TEST_KAFKA=none HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e/backends \
 	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestBackends_LargerThanMemory$$' -v $(TEST_ARGS)
+
+.PHONY: large-files
+large-files: build ## a node reads a CSV file of 10 GB and writes ten million rows within 300 MiB (two minutes, 10 GB of disk)
+	HOLDFAST_TEST_LARGE_FILES=1 HOLDFAST_TEST_KAFKA=none HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e/limits \
+	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestLargeFiles_' -v $(TEST_ARGS)
 
 .PHONY: chaos
 chaos: build venv-python ## jobs from Kafka to Kafka while everything fails, for CHAOS_TIME; SEED=N repeats the faults of one
@@ -375,6 +381,15 @@ NEXMARK_ARGS ?=
 .PHONY: bench-nexmark
 bench-nexmark: ## queries over auction events in JSON in four languages, beside Flink (FLINK_LIB), Quix Streams and Bytewax: hours
 	go run ./integration/nexmark $(NEXMARK_ARGS)
+
+.PHONY: bench-connectors
+bench-connectors: ## PostgreSQL, Parquet, Avro and CSV beside Flink (FLINK_LIB), psql and Quix Streams: ten minutes
+	go run ./integration/nexmark $(NEXMARK_ARGS) go,flink,psql/append/1000000 go,flink/upsert/600000 go,flink/parquet/1000000 \
+	  go,flink/avro,avro-key,csv/4000000 python,quix/upsert/300000
+
+.PHONY: bench-backlog
+bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes
+	go test ./integration/sinks -run='^$$' -bench=Checkpoint_Backlog -benchtime=1x $(TEST_ARGS)
 
 .PHONY: bench-large
 bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache of an eighth of them: minutes

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bench-figures.sh [NAME...] - measures the raw results in docs/figures again (all, or those named), one after the other.
-# Two hours on two quiet cores; `make figures` then writes the pages. nexmark needs FLINK_LIB, and passes on the flags in NEXMARK_ARGS.
+# Two hours on two quiet cores; `make figures` then writes the pages. nexmark and connectors need FLINK_LIB, and pass on the flags in NEXMARK_ARGS.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -28,7 +28,7 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python connectors)
 # The groups of integration/nexmark/README.md that are published. Quix Streams gets fewer events, because it takes minutes for more.
 nexmark=(
   'nodes,nodes-released/idle/2000000/3'
@@ -49,6 +49,10 @@ for name in "${@:-${order[@]}}"; do
     [ "$name" = nexmark ] || groups=("${python[@]}")
     # shellcheck disable=SC2086
     go run ./integration/nexmark -report "docs/figures/$name.json" ${NEXMARK_ARGS:-} "${groups[@]}"
+    continue
+  fi
+  if [ "$name" = connectors ]; then
+    make -s bench-connectors NEXMARK_ARGS="-report docs/figures/connectors.json ${NEXMARK_ARGS:-}"
     continue
   fi
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }

@@ -3,8 +3,8 @@
 
 docs/figures/NAME.json is what `scripts/bench-figures.sh NAME` printed, with the machine and its load. table.json has the
 rows of each section: what the figure is, the NAME, where it stands in that file, and its unit. Rows whose file is missing
-are left out. The table of many jobs has a column for each number of them. nexmark.json is the report of integration/nexmark, and has
-tables of its own. --check changes nothing, and fails if a page does not match the files.
+are left out. The table of many jobs has a column for each number of them. nexmark*.json and connectors.json are reports of
+integration/nexmark, and have tables of their own. --check changes nothing, and fails if a page does not match the files.
 """
 import json
 import pathlib
@@ -21,6 +21,7 @@ NAMES = {
     "python": "Python",
     "loop": "a plain Go loop",
     "flink": "Flink",
+    "psql": "`psql \\copy`",
     "quix": "Quix Streams",
     "bytewax": "Bytewax",
     "quix or bytewax": "the better of Quix Streams and Bytewax",
@@ -185,6 +186,34 @@ def nexmark() -> str:
     return "\n\n".join(parts)
 
 
+def connectors() -> str:
+    """The rates of the connectors against those of their peers."""
+    if not (report := result("connectors")):
+        return ""
+    work = {
+        "append": "append to PostgreSQL",
+        "upsert": "upsert 100,000 keys",
+        "parquet": "write Parquet in 8 partitions",
+        "avro": "count Avro by key, decoding all columns",
+        "avro-key": "count Avro by key, decoding only the key",
+        "csv": "count CSV by key",
+    }
+
+    def rate(ratio: Any, system: str) -> str:
+        row = find(report, f"rows[row={ratio['row']},events={ratio['events']},system={system}]")
+        files = f", {row['files']['median']:.0f} files" if "files" in row else ""
+        return f"{NAMES[system]}: {number(row['per_core_second']['median'])}{files}"
+
+    rows = [
+        [title, number(r["events"] / 2), rate(r, r["system"]), rate(r, r["peer"]), *(cell(r[f], "ratio") for f in ("per_core_second", "per_second"))]
+        for name, title in work.items()
+        for r in report["ratios"]
+        if r["row"] == name and r["peer"] != "quix or bytewax"
+    ]
+    head = ["work", "rows", "Holdfast, per core-second", "peer, per core-second", "ratio per core-second", "ratio per second"]
+    return f"{machines({'connectors': report})} [Raw result](figures/connectors.json).\n\n{markdown(head, rows)}"
+
+
 def headline() -> str:
     """The few figures of the README."""
     rows = []
@@ -222,7 +251,7 @@ def replace(text: str, name: str, new: str) -> str:
 
 def main() -> None:
     pages = {
-        DOCS / "performance.md": {"nexmark": nexmark(), "figures": table(), "jobs": jobs()},
+        DOCS / "performance.md": {"nexmark": nexmark(), "connectors": connectors(), "figures": table(), "jobs": jobs()},
         DOCS.parent / "README.md": {"headline": headline()},
     }
     for page, tables in pages.items():
