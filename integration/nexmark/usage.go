@@ -37,6 +37,9 @@ func processorTime(pids ...int) (sum time.Duration, err error) {
 		if err != nil && i < len(pids) {
 			return 0, fmt.Errorf("read the processor time of process %d: %w", pid, err)
 		}
+		if err != nil { // its time has moved to its parent, which was read before that
+			return processorTime(pids...)
+		}
 		sum += taken
 	}
 	return sum, nil
