@@ -21,7 +21,6 @@ NAMES = {
     "python": "Python",
     "loop": "a plain Go loop",
     "flink": "Flink",
-    "psql": "`psql \\copy`",
     "quix": "Quix Streams",
     "bytewax": "Bytewax",
     "quix or bytewax": "the better of Quix Streams and Bytewax",
@@ -208,10 +207,13 @@ def connectors() -> str:
         [title, number(r["events"] / 2), rate(r, r["system"]), rate(r, r["peer"]), *(cell(r[f], "ratio") for f in ("per_core_second", "per_second"))]
         for name, title in work.items()
         for r in report["ratios"]
-        if r["row"] == name and r["peer"] != "quix or bytewax"
+        if r["row"] == name and r["peer"] in ("flink", "quix")
     ]
     head = ["work", "rows", "Holdfast, per core-second", "peer, per core-second", "ratio per core-second", "ratio per second"]
-    return f"{machines({'connectors': report})} [Raw result](figures/connectors.json).\n\n{markdown(head, rows)}"
+    parts = [f"{machines({'connectors': report})} [Raw result](figures/connectors.json).", markdown(head, rows)]
+    for r in ratios(report, "go", "psql"):
+        parts.append(f"The append from Kafka reaches {cell(r['per_second'], 'ratio')} of the rows per second of `psql \\copy` from a CSV file.")
+    return "\n\n".join(parts)
 
 
 def headline() -> str:
