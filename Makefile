@@ -230,7 +230,7 @@ large-state: build ## a node under a hard limit of memory with a state five time
 	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestBackends_LargerThanMemory$$' -v $(TEST_ARGS)
 
 .PHONY: large-files
-large-files: build ## a node reads a CSV file of 10 GB and writes ten million rows within 300 MiB (two minutes, 10 GB of disk)
+large-files: build ## a node reads a CSV file of 10 GB and writes ten million rows within 300 MiB (four minutes, 10 GB of disk)
 	HOLDFAST_TEST_LARGE_FILES=1 HOLDFAST_TEST_KAFKA=none HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e/limits \
 	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestLargeFiles_' -v $(TEST_ARGS)
 
