@@ -65,6 +65,10 @@ func TableJoinAsOf[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStr
 
 func joinTable[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[TableRow[K, R]], uid string, asOf bool, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	rows := KeyBy(table, func(r TableRow[K, R]) K { return r.Key })
-	fn := window.NewTableJoin[K](asOf, func(r TableRow[K, R]) *R { return r.Value }, nil, join.pair)
+	var merge func(former, update R) (R, error)
+	if table.stream.HasPartialRows() {
+		merge = mergeRows[R]
+	}
+	fn := window.NewTableJoin[K](asOf, func(r TableRow[K, R]) *R { return r.Value }, merge, join.pair)
 	return &DataStream[OUT]{window.AddJoin(left.keyed, rows.keyed, uid, join.pair.Join == nil, fn)}
 }

@@ -65,6 +65,8 @@ func (o *Optional[T]) UnmarshalJSON(b []byte) (err error) {
 // ValueType returns the type from which format.ColumnsOf derives the column.
 func (Optional[T]) ValueType() reflect.Type { return reflect.TypeFor[T]() }
 
+func (o Optional[T]) absent() bool { return !o.Present }
+
 // ChangeOp says what has happened to a row, with Debezium's letters.
 type ChangeOp string
 
@@ -90,8 +92,10 @@ type Change[T any] struct {
 }
 
 // ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. key returns the primary key of a row.
+//
+// A field that an update leaves out keeps its former value, if it is an [Optional] or the row is a map. Any other field becomes zero.
 func ChangesAsTable[K Key, T any](changes *DataStream[Change[T]], uid string, key func(T) K) *DataStream[TableRow[K, T]] {
-	return Map(changes, uid, MapFunc[Change[T], TableRow[K, T]](func(c Change[T]) (update TableRow[K, T], err error) {
+	table := Map(changes, uid, MapFunc[Change[T], TableRow[K, T]](func(c Change[T]) (update TableRow[K, T], err error) {
 		row := cmp.Or(c.After, c.Before)
 		if row == nil {
 			if row, err = rowcodec.Decode[*T](c.Key); err != nil || row == nil {
@@ -100,4 +104,6 @@ func ChangesAsTable[K Key, T any](changes *DataStream[Change[T]], uid string, ke
 		}
 		return TableRow[K, T]{Key: key(*row), Value: c.After}, nil
 	}))
+	table.stream.Node.PartialRows = true
+	return table
 }

@@ -98,6 +98,8 @@ type Node struct {
 	Single bool
 	// Table is set for the source of a table, which sends no watermark until it has been read to its end.
 	Table bool
+	// PartialRows is set if the operator emits table rows that may lack unchanged fields.
+	PartialRows bool
 	// Timed is set if the operator's function needs event time.
 	Timed bool
 	// Elsewhere is set for an operator that another program runs, with its states.

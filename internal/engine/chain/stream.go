@@ -3,6 +3,7 @@ package chain
 import (
 	"errors"
 	"reflect"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -165,4 +166,13 @@ func KeyDecoder[K any]() func([]byte) (K, error) {
 		return func([]byte) (k K, _ error) { return k, err }
 	}
 	return c.Decode
+}
+
+// HasPartialRows reports whether any operator upstream has PartialRows set. The table of an earlier join does not count.
+func (s *Stream[T]) HasPartialRows() bool {
+	partial := map[*Node]bool{}
+	for _, n := range s.Graph.Nodes { // inputs come first
+		partial[n] = n.PartialRows || slices.ContainsFunc(n.Inputs, func(e Edge) bool { return !e.Table && partial[e.From] })
+	}
+	return slices.ContainsFunc(s.Parts, func(p Part[T]) bool { return partial[p.out.Node] })
 }
