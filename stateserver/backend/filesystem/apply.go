@@ -17,7 +17,7 @@ func (s *state) Apply(sections []keyedstate.Section, nowMs int64) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.nowMs = nowMs
+	s.nowMs, s.round.busy = nowMs, true
 	if err := s.apply(sections); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func (s *state) cleanUp(sections []keyedstate.Section) {
 	for range cleanTables {
 		cost := int64(1)
 		if t := s.states[c.state].groups[c.group]; t != nil && s.cfg.States[c.state].TTLMs > 0 {
-			cost += int64(t.entries) + t.bytes/64
+			cost += t.cost()
 		}
 		if cost > c.credit {
 			return // the credit grows until it is enough
@@ -50,6 +50,9 @@ func (s *state) cleanUp(sections []keyedstate.Section) {
 	}
 	c.credit = min(c.credit, keepCredit)
 }
+
+// cost estimates the work of cleaning a table.
+func (t *table) cost() int64 { return int64(t.entries) + t.bytes/64 }
 
 // dropExpired removes all that is over from the states with a TTL that are above their
 // limit, and reports whether there are such states.

@@ -37,6 +37,23 @@ func (t *table) reclaim(er *era) {
 	if t.dead > t.used/3 && worst != 0 {
 		t.evacuate(er, worst)
 	}
+	t.shrinkIndex()
+}
+
+// shrink frees every chunk that is mostly garbage, including tombstones that no snapshot needs any more. No snapshot may be held.
+func (t *table) shrink(er *era) {
+	for i := range t.chunks {
+		if c := &t.chunks[i]; c.garbage(er.full) > c.used/2 {
+			if i == t.tail {
+				t.tail = 0 // has no room, so the next write starts a chunk
+			}
+			t.evacuate(er, i)
+		}
+	}
+	t.shrinkIndex()
+}
+
+func (t *table) shrinkIndex() {
 	if len(t.slots) > keyedstate.MinIndex && t.entries*8 < len(t.slots) {
 		t.slots = t.slots.Resized(len(t.slots) / 4)
 	}

@@ -36,6 +36,7 @@ type state struct {
 	merged []byte
 	nowMs  int64
 	clean  cleaner
+	round  round
 }
 
 // stateData is one named state: a table a key group and the sums over them.

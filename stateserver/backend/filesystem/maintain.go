@@ -1,0 +1,60 @@
+package filesystem
+
+import "time"
+
+const (
+	// maintainCost is the work after which Maintain returns, in the units of table.cost.
+	maintainCost = 1 << 14
+	// longestRest bounds the time between two rounds.
+	longestRest = 6 * time.Hour
+)
+
+// round is the walk through the tables that the clock drives, so that a state without batches frees its memory too.
+type round struct {
+	state, group int // the next table
+	dueMs        int64
+	// busy is set if a batch has come since the last step.
+	busy bool
+}
+
+// Maintain implements [backend.Maintainer]. A round starts a quarter of the shortest TTL after the end of the previous one.
+func (s *state) Maintain(nowMs int64) (more bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := &s.round
+	idle := !r.busy
+	r.busy = false
+	if s.err != nil || s.era.held || nowMs < r.dueMs {
+		return false
+	}
+	s.nowMs = nowMs
+	for cost := int64(0); cost < maintainCost && r.state < len(s.states); {
+		groups := s.states[r.state].groups
+		if s.cfg.States[r.state].TTLMs == 0 || r.group == len(groups) {
+			r.state, r.group = r.state+1, 0
+			continue
+		}
+		if t := groups[r.group]; t != nil {
+			cost += t.cost()
+			s.cleanTable(r.state, r.group)
+			t.shrink(&s.era)
+		}
+		r.group++
+	}
+	_ = s.tellSize() // the owner learns of it by itself
+	if r.state < len(s.states) {
+		return idle
+	}
+	*r = round{dueMs: nowMs + s.restMs()}
+	return false
+}
+
+func (s *state) restMs() int64 {
+	rest := longestRest.Milliseconds()
+	for _, c := range s.cfg.States {
+		if c.TTLMs > 0 {
+			rest = min(rest, c.TTLMs/4)
+		}
+	}
+	return rest
+}
