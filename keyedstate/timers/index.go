@@ -110,18 +110,26 @@ func (x *Index) readOn(st Store) error {
 		if err != nil {
 			return err
 		}
+		// The page also completes the later key groups that it has passed, so few timers cost few scans however many groups there are.
+		end := x.cfg.End
+		if !done {
+			end = max(next.KeyGroup, group+1)
+		}
 		keys, at := string(page.Keys), 0
 		for j, n := range page.KeyLengths {
-			if page.KeyGroups[j] != group {
+			t := timer{key: keys[at : at+int(n)], group: page.KeyGroups[j]}
+			if t.group >= end {
 				break
 			}
 			// There are no other keys, but for those that somebody wrote into a savepoint.
-			if _, ok := keyedstate.SplitTimer(page.Keys[at : at+int(n)]); ok {
-				x.take(timer{key: keys[at : at+int(n)], group: group})
+			if _, ok := keyedstate.SplitTimer(page.Keys[at : at+int(n)]); ok && t.key > x.through[t.group-x.cfg.Start] {
+				x.take(t)
 			}
 			at += int(n)
 		}
-		x.through[i] = everything
+		for g := group; g < end; g++ {
+			x.through[g-x.cfg.Start] = everything
+		}
 		if !done && next.KeyGroup == group {
 			x.through[i] = string(next.Key)
 		}
