@@ -72,7 +72,7 @@ func (c *cluster) ends(t *testing.T, release, records string, lines []string) {
 
 // running starts the program of a job that ran when the cluster of the release was killed: it goes on from its newest
 // checkpoint to its end.
-func (c *cluster) running(t *testing.T, release, backend string) {
+func (c *cluster) running(t *testing.T, release, backend string, args ...string) {
 	storage := "file://" + root + "/files/checkpoints"
 	if backend == "memory" {
 		storage = "jobmanager"
@@ -84,7 +84,7 @@ func (c *cluster) running(t *testing.T, release, backend string) {
 		c.json(t, &out, "describe", "running-"+backend)
 		return out.WaitsFor != ""
 	})
-	c.ends(t, release, "240", c.program(t, "-name", "running-"+backend, "-backend", backend, "-storage", storage, "-records", "240", "-rate", "40"))
+	c.ends(t, release, "240", c.program(t, append(args, "-name", "running-"+backend, "-backend", backend, "-storage", storage, "-records", "240", "-rate", "40")...))
 }
 
 // restored begins jobs on one backend from the savepoints of all, and from the retained checkpoint of its own.

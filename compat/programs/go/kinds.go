@@ -47,12 +47,13 @@ func runKinds(ctx context.Context, args []string) error {
 	storage := set.String("storage", holdfast.JobManagerCheckpointStorage, "directory of the checkpoints")
 	inline := set.Int("inline", 1, "bytes of state that need no file")
 	output := set.String("output", "", "Kafka brokers to write to, exactly once")
+	parallelism := set.Int("parallelism", 2, "number of subtasks")
 	name := set.String("name", "kinds", "name of the job")
 	if err := set.Parse(args); err != nil {
 		return err
 	}
 	env := holdfast.GetExecutionEnvironment()
-	env.SetParallelism(2)
+	env.SetParallelism(*parallelism)
 	env.SetStateBackend(map[string]holdfast.StateBackend{
 		"memory": holdfast.MemoryStateBackend{}, "filesystem": holdfast.FilesystemStateBackend{}, "rocksdb": holdfast.RocksDBStateBackend{},
 	}[*backend])
