@@ -234,6 +234,11 @@ large-files: build ## a node reads a CSV file of 10 GB and writes ten million ro
 	HOLDFAST_TEST_LARGE_FILES=1 HOLDFAST_TEST_KAFKA=none HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e/limits \
 	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestLargeFiles_' -v $(TEST_ARGS)
 
+.PHONY: many-keys
+many-keys: build ## the Go quick start, unchanged, with ten million keys (minutes)
+	HOLDFAST_TEST_LARGE_STATE=1 HOLDFAST_TEST_PATIENCE=10m HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e \
+	  scripts/e2e.sh $(LONG_LIMIT) $(CLUSTER_FLAGS) -run='^TestQuickStart_TenMillionKeys$$' -v $(TEST_ARGS)
+
 .PHONY: chaos
 chaos: build venv-python ## jobs from Kafka to Kafka while everything fails, for CHAOS_TIME; SEED=N repeats the faults of one
 	HOLDFAST_TEST_CHAOS_TIME=$(CHAOS_TIME) HOLDFAST_TEST_SEED=$(SEED) HOLDFAST_TEST_KAFKA=none HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none \

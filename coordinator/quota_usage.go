@@ -108,6 +108,15 @@ func (m *Machine) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 	return all
 }
 
+// LogUsage returns the bytes of state that a job has in the log, and its own quota for them; a limit of 0 allows any amount.
+func (m *Machine) LogUsage(jobID string) (used, limit uint64) {
+	j := m.byID[jobID]
+	if j == nil {
+		return 0, 0
+	}
+	return m.QuotaUse(j, logBytes), m.QuotaLimit(JobSubject+j.Spec.Name, logBytes)
+}
+
 // JobsInLog yields the id of each job whose state is in the log, also of one that has ended and keeps it, with the ids of its subtasks.
 func (m *Machine) JobsInLog() iter.Seq2[string, []uint64] {
 	return func(yield func(string, []uint64) bool) {

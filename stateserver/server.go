@@ -62,6 +62,8 @@ type Config struct {
 	AgentTimeout time.Duration
 	// JoinAddresses are where an agent asks to be a member: peer addresses of some.
 	JoinAddresses []string
+	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
+	CheckpointDir string
 	// KeepState is how long the state of a job can be had that was ended, or has failed.
 	KeepState time.Duration
 	// StatusInterval is how often the leader is told of this host's streams.
@@ -203,7 +205,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
-		KeepState:   cfg.KeepState, Logger: cfg.Logger,
+		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, Logger: cfg.Logger,
 	})
 	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
 	s.operators = stream.New(s.node, s.sessions, stream.Config{

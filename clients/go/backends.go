@@ -12,8 +12,7 @@ type StateBackend interface {
 	stateBackend() *holdfastv1.StateBackend
 }
 
-// MemoryStateBackend keeps state in the replicated memory of the nodes. It is
-// the default.
+// MemoryStateBackend keeps state in the replicated memory of the nodes.
 type MemoryStateBackend struct {
 	// MaxSize limits the bytes of keys and values in each named state of a subtask. If it is 0, state.memory.max-size applies, which
 	// is 5 MiB by default.
@@ -51,7 +50,8 @@ func (b NamedStateBackend) stateBackend() *holdfastv1.StateBackend {
 	return &holdfastv1.StateBackend{Name: b.Name, Options: maps.Clone(b.Options)}
 }
 
-// SetStateBackend selects where the nodes keep the job's working state.
+// SetStateBackend selects where the nodes keep the job's working state. By default that is on disk if the job's checkpoints go to a
+// directory, and otherwise in replicated memory, up to the job's quota.
 func (e *StreamExecutionEnvironment) SetStateBackend(b StateBackend) {
 	if b == nil {
 		e.job.Problem(errors.New("SetStateBackend needs a backend"))

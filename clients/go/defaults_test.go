@@ -83,29 +83,29 @@ func TestDefaults_EnvironmentOverFile(t *testing.T) {
 	t.Setenv("HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL", "0")
 	t.Setenv("HOLDFAST_RESTART_STRATEGY", "off")
 	specIs(t, configured(t, "execution.checkpointing.interval: 10 s\n"),
-		`checkpoint {} state_backend { name: "memory" } restart_strategy { none {} }`)
+		`checkpoint {} state_backend {} restart_strategy { none {} }`)
 }
 
 func TestDefaults_WithoutAnythingTheServerDecides(t *testing.T) {
-	specIs(t, configured(t, "name: n1\n"), `checkpoint {} state_backend { name: "memory" }`)
+	specIs(t, configured(t, "name: n1\n"), `checkpoint {} state_backend {}`)
 }
 
 func TestDefaults_OptionsOfTheStrategyThatAppliesByItself(t *testing.T) {
 	const options = "restart-strategy.fixed-delay.delay: 3 s\nrestart-strategy.exponential-delay.max-backoff: 9 s\n"
 	env := configured(t, options)
-	specIs(t, env, `checkpoint {} state_backend { name: "memory" } restart_strategy { fixed_delay { attempts: 4294967295 delay_ms: 3000 } }`)
+	specIs(t, env, `checkpoint {} state_backend {} restart_strategy { fixed_delay { attempts: 4294967295 delay_ms: 3000 } }`)
 	env = configured(t, options)
 	env.EnableCheckpointing(time.Second)
-	specIs(t, env, `checkpoint { interval_ms: 1000 } state_backend { name: "memory" } restart_strategy { exponential_delay {
+	specIs(t, env, `checkpoint { interval_ms: 1000 } state_backend {} restart_strategy { exponential_delay {
 		initial_backoff_ms: 1000 max_backoff_ms: 9000 backoff_multiplier: 1.5 reset_backoff_threshold_ms: 3600000 jitter_factor: 0.1 } }`)
 	env = configured(t, "restart-strategy: fixeddelay\n")
-	specIs(t, env, `checkpoint {} state_backend { name: "memory" } restart_strategy { fixed_delay { attempts: 1 delay_ms: 1000 } }`)
+	specIs(t, env, `checkpoint {} state_backend {} restart_strategy { fixed_delay { attempts: 1 delay_ms: 1000 } }`)
 }
 
 // A job without restarts, and the parallelism of the file, under the variable's.
 func TestDefaults_FlinksZeroAndParallelism(t *testing.T) {
 	env := configured(t, "parallelism.default: 3\nrestart-strategy: fixed-delay\nrestart-strategy.fixed-delay.attempts: 0\n")
-	specIs(t, env, `checkpoint {} state_backend { name: "memory" } restart_strategy { none {} }`)
+	specIs(t, env, `checkpoint {} state_backend {} restart_strategy { none {} }`)
 	if env.Parallelism() != 3 {
 		t.Errorf("parallelism %d", env.Parallelism())
 	}
@@ -133,7 +133,7 @@ func TestDefaults_UnknownVariablesAreWarnings(t *testing.T) {
 	t.Setenv("HOLDFAST_STATE_FLUSH_MAXDELAY", "1 s")
 	var log bytes.Buffer
 	env := GetExecutionEnvironment(WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
-	specIs(t, env, `checkpoint {} state_backend { name: "memory" }`)
+	specIs(t, env, `checkpoint {} state_backend {}`)
 	if want := "HOLDFAST_STATE_FLUSH_MAXDELAY: there is no such key; did you mean HOLDFAST_STATE_FLUSH_MAX_DELAY?"; !strings.Contains(log.String(), want) || !strings.Contains(log.String(), "level=WARN") {
 		t.Errorf("log: %s", log.String())
 	}
@@ -161,9 +161,9 @@ func TestDefaults_BackendAndDirectoriesOfTheFile(t *testing.T) {
 	for file, want := range map[string]string{
 		"state.backend: hashmap":          `state_backend { name: "filesystem" } checkpoint {}`,
 		"state.backend: bbolt":            `state_backend { name: "bbolt" } checkpoint {}`,
-		"state.memory.max-size: 1 kb":     `state_backend { name: "memory" memory_max_size: 1024 } checkpoint {}`,
-		"state.checkpoints.dir: s3://b/c": `state_backend { name: "memory" } checkpoint { directory: "s3://b/c" }`,
-		"state.checkpoint-storage: jobmanager\nstate.checkpoints.dir: s3://b/c": `state_backend { name: "memory" } checkpoint { directory: "s3://b/c" storage: CHECKPOINT_STORAGE_JOBMANAGER }`,
+		"state.memory.max-size: 1 kb":     `state_backend { memory_max_size: 1024 } checkpoint {}`,
+		"state.checkpoints.dir: s3://b/c": `state_backend {} checkpoint { directory: "s3://b/c" }`,
+		"state.checkpoint-storage: jobmanager\nstate.checkpoints.dir: s3://b/c": `state_backend {} checkpoint { directory: "s3://b/c" storage: CHECKPOINT_STORAGE_JOBMANAGER }`,
 	} {
 		specIs(t, configured(t, file+"\n"), want)
 	}

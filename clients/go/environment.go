@@ -112,7 +112,8 @@ func (e *StreamExecutionEnvironment) SetParallelism(n int) { e.job.Parallelism =
 // Parallelism returns the number of subtasks for operators that do not set their own.
 func (e *StreamExecutionEnvironment) Parallelism() int { return e.job.Parallelism }
 
-// SetMaxParallelism sets the number of key groups, which is the highest parallelism that the job can be rescaled to; 0 means 128.
+// SetMaxParallelism sets the number of key groups, which is the highest parallelism that the job can be rescaled to.
+// With 0, restored state keeps its key groups, and a new job gets 720 on rocksdb and 128 on other backends.
 // With [KeyByCoPartitioned], the source must not have more partitions than this.
 func (e *StreamExecutionEnvironment) SetMaxParallelism(n int) { e.job.MaxParallel = n }
 

@@ -113,7 +113,7 @@ func (s *share) add(j *internalv1.Job, used uint64) {
 func (s *share) exceeded() *holdfastv1.Error {
 	what, remedy := "of checkpoints and output in the storage", "Keep less state, or fewer checkpoints"
 	if s.Resource == holdfastv1.Resource_RESOURCE_LOG_BYTES {
-		what, remedy = "of state in the Raft log", "Start the program with state.backend.type: rocksdb, and it continues with its state"
+		what, remedy = "of state in the Raft log", "Start the program with "+settingToGrow(s.largest.Spec)+", and it continues with its state"
 	}
 	text := fmt.Sprintf("the job has %s %s", sizeText(s.largestBytes), what)
 	if s.Subject != coordinator.JobSubject+s.largest.Spec.Name {
@@ -121,6 +121,17 @@ func (s *share) exceeded() *holdfastv1.Error {
 	}
 	return coordinator.QuotaExceeded(s.Usage, fmt.Sprintf("%s, and the quota is %s. Nothing is lost. %s; or ask an administrator for `%s`, then run `holdfast resume`",
 		text, sizeText(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
+}
+
+// settingToGrow names the setting that moves a job's state out of the log. A job has no limit of its own if it named no backend.
+func settingToGrow(spec *holdfastv1.JobSpec) string {
+	switch {
+	case spec.StateBackend.GetMemoryMaxSize() != 0 || spec.Checkpoint.GetDirectory() != "":
+		return "state.backend.type: rocksdb"
+	case spec.Checkpoint.GetIntervalMs() == 0:
+		return "checkpoints (execution.checkpointing.interval, and a directory unless the nodes have one)"
+	}
+	return "a checkpoint directory (execution.checkpointing.dir)"
 }
 
 func sizeText(bytes uint64) string {

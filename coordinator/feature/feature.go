@@ -66,4 +66,5 @@ const (
 	Packs             Feature = 9 // waiting output is packed, and limited by its size
 
 	SharedFiles Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers
+	AutoBackend Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves open
 )

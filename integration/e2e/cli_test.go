@@ -26,7 +26,7 @@ type local struct {
 	address string
 	// security is nil without TLS.
 	security *harness.Security
-	// anywhere leaves out the address: the current cluster is found without.
+	// anywhere leaves out the address and the backend, as a newcomer does.
 	anywhere bool
 }
 
@@ -70,7 +70,7 @@ func startLocalTLS(t *testing.T, tlsDir string) *local {
 func (l *local) env() []string {
 	env := []string{"XDG_CONFIG_HOME=" + l.home, "XDG_DATA_HOME=" + l.home}
 	if !l.anywhere {
-		env = append(env, "HOLDFAST_ADDRESS="+l.address)
+		env = append(env, "HOLDFAST_ADDRESS="+l.address, "HOLDFAST_STATE_BACKEND_TYPE=memory")
 	}
 	if l.security != nil {
 		env = append(env, l.security.Environment()...)

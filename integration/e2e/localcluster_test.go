@@ -27,6 +27,9 @@ func TestLocalCluster_NeedsNoAddressAndNoDirectory(t *testing.T) {
 	b.produce(topic, "a", "b")
 	l.waitPrinted("local", 0, printed{"a", 1}, printed{"b", 2})
 	l.waitPosition("local", 2)
+	if got := l.must("describe", "local"); !strings.Contains(got, "rocksdb") {
+		t.Errorf("the job is not on rocksdb: %s", got)
+	}
 
 	l.must("node", "kill", "n1")
 	l.must("node", "start", "n1")

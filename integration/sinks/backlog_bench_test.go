@@ -52,6 +52,7 @@ func startStepping(r *rig, write func(*holdfast.DataStream[row])) *stepping {
 	s := &stepping{rig: r, in: make(chan row), seen: make(chan row, 1)}
 	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(r.Addresses()...), holdfast.WithLogger(slog.New(slog.DiscardHandler)))
 	env.EnableCheckpointing(24 * time.Hour)
+	env.SetStateBackend(holdfast.MemoryStateBackend{})
 	env.SetCheckpointStorage(r.CheckpointDir("checkpoints"))
 	rows := holdfast.FromCursorSource(env, "rows", holdfast.CursorSource[row]{Read: s.next})
 	write(holdfast.Filter(rows, "seen", holdfast.FilterFunc[row](func(x row) (bool, error) { s.seen <- x; return true, nil })))

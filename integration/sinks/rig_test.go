@@ -54,6 +54,7 @@ func (r *rig) start(ctx context.Context, parallelism int, write func(*holdfast.D
 	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(r.Addresses()...), holdfast.WithLogger(r.logger))
 	env.SetParallelism(parallelism)
 	env.EnableCheckpointing(10 * time.Millisecond)
+	env.SetStateBackend(holdfast.MemoryStateBackend{})
 	env.SetCheckpointStorage(r.CheckpointDir("checkpoints"))
 	write(holdfast.FromCursorSource(env, "rows", holdfast.CursorSource[row]{
 		Splits: func(context.Context) ([]string, error) { return []string{"0", "1"}, nil }, Read: r.read,

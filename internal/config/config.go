@@ -200,11 +200,11 @@ type Debug struct {
 	NoFsync bool `key:"debug.no-fsync" default:"false" about:"Never wait for the disk, only for tests and benchmarks. Acknowledged data is lost if the machine crashes before writing it."`
 }
 
-// Job holds the defaults for settings that a job's program does not set itself. A node validates them, and applies them only in the simple
-// mode.
+// Job holds the defaults for settings that a job's program does not set itself. Of those in its own configuration, a node applies only
+// the checkpoint directory.
 type Job struct {
-	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" default:"memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk."`
-	MemoryMaxSize flinkunits.Size `key:"state.memory.max-size" default:"5 mb" min:"1 bytes" max:"64 gb" about:"Largest size of one named state in one subtask, with the memory backend. Keys and values count."`
+	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" derived:"rocksdb if checkpoints go to a directory, else memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk."`
+	MemoryMaxSize flinkunits.Size `key:"state.memory.max-size" default:"5 mb" min:"1 bytes" max:"64 gb" about:"Largest size of one named state in one subtask, with the memory backend. Keys and values count. A job that names no backend gets memory if it sets this key, and otherwise has no such limit."`
 	FlushMaxDelay time.Duration   `key:"state.flush.max-delay" default:"1 s" min:"1 ms" about:"Age at which a process sends changed state to the cluster. Applies to jobs with checkpoints; without them each batch is sent."`
 	Parallelism   uint32          `key:"parallelism.default" default:"1" min:"1" max:"32768" zeroword:"auto" about:"Subtasks of each operator. HOLDFAST_PARALLELISM and the program override it. auto: as many as the processes of the job have slots."`
 	WorkingCopy   flinkunits.Size `key:"state.working-copy.size" default:"128 mb" min:"1 kb" max:"1 tb" about:"State that a slot caches in its process. What was not used for longest is dropped first."`
@@ -227,7 +227,7 @@ type Checkpointing struct {
 	Tolerable     uint32        `key:"execution.checkpointing.tolerable-failed-checkpoints" default:"0" about:"Consecutive checkpoints that may fail before the job restarts from the newest completed one."`
 	MaxConcurrent uint32        `key:"execution.checkpointing.max-concurrent-checkpoints" default:"1" min:"1" max:"1" nearest:"true" why:"a subtask seals its working copy for one checkpoint at a time, so a second one could only wait for the first" about:"Checkpoints in progress at a time. Only 1 is supported."`
 
-	Dir             string          `key:"execution.checkpointing.dir" old:"state.checkpoints.dir,state.backend.fs.checkpointdir" derived:"none: checkpoints are kept in the log" syntax:"directory" about:"Directory for checkpoints. Every node must reach it and allow it (storage.allowed-roots). Each job has a directory of its own in it."`
+	Dir             string          `key:"execution.checkpointing.dir" old:"state.checkpoints.dir,state.backend.fs.checkpointdir" derived:"that of the node, else checkpoints are kept in the log" syntax:"directory" about:"Directory for checkpoints. Every node must reach it and allow it (storage.allowed-roots). Each job has a directory of its own in it."`
 	SavepointDir    string          `key:"execution.checkpointing.savepoint-dir" old:"state.savepoints.dir,savepoints.state.backend.fs.dir" derived:"none: each savepoint must name one" syntax:"directory" about:"Directory for savepoints that name none."`
 	Storage         string          `key:"execution.checkpointing.storage" old:"state.checkpoint-storage" derived:"filesystem if a directory is set, else jobmanager" values:"jobmanager,filesystem" about:"Where checkpoints are kept. jobmanager: in the log, for small state; filesystem: in execution.checkpointing.dir."`
 	Retention       string          `key:"execution.checkpointing.externalized-checkpoint-retention" default:"NO_EXTERNALIZED_CHECKPOINTS" values:"NO_EXTERNALIZED_CHECKPOINTS,DELETE_ON_CANCELLATION,RETAIN_ON_CANCELLATION" about:"What happens to checkpoints when a job is cancelled or fails. NO_EXTERNALIZED_CHECKPOINTS: they are deleted; DELETE_ON_CANCELLATION: kept only if it failed; RETAIN_ON_CANCELLATION: kept in both cases. Keeping them needs execution.checkpointing.dir."`

@@ -17,7 +17,7 @@ import (
 
 // continued returns what a job begins from that continues another one of this cluster. The log has all of it; here the other one
 // is found by its name, and its states must fit the specification. was are its operators.
-func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
+func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
 	}
@@ -31,6 +31,7 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, from
 	if e != nil {
 		return nil, nil, e
 	}
+	s.inheritKeyGroups(spec, submitted, snapshots.OfJob(has[0], nil))
 	for i, snap := range has {
 		// What the other job has left behind of its own origin nobody misses.
 		allow := from.AllowNonRestoredState || i > 0

@@ -97,7 +97,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	spec, e := jobspec.Normalize(r.Spec, version)
+	spec, e := jobspec.Normalize(j.s.withDirectory(r.Spec, version), version)
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -126,7 +126,10 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 			return nil, failure.Status(e)
 		}
 	}
-	restore, was, unread := j.readRestore(ctx, spec, r.Restore)
+	if err := j.chooseBackend(ctx, spec, r, version); err != nil {
+		return nil, err
+	}
+	restore, was, unread := j.readRestore(ctx, spec, r.Spec, r.Restore)
 	kept, err := j.settlePartitioners(ctx, spec, r, version, was)
 	if err == nil {
 		err = j.pinSchemas(ctx, spec, r.Release)
@@ -135,7 +138,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	var before *holdfastv1.JobSpec
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { spec, before, e = settleSpec(m, spec, r, was) })
+	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { spec, before, e = settleSpec(m, spec, r, restore, was) })
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -168,7 +171,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 
 // settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. was are the operators of the
 // snapshot that the submission names, if any.
-func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
+func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	if r.DefaultIncremental && spec.Checkpoint != nil {
 		spec.Checkpoint.Incremental = incrementalByDefault(m, spec, r)
 	}
@@ -184,6 +187,14 @@ func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.
 	}
 	jobspec.DropUnrestored(spec, was, r.DroppedStates)
 	jobspec.KeepKeyTypes(spec, before, m.KeyTypesOf(id))
+	if m.Has(feature.AutoBackend) {
+		if known := knownVersion(m, spec, r, d); known != nil {
+			return known, before, nil
+		}
+		if predecessor(m, r, restore) != nil {
+			jobspec.InheritKeyGroups(spec, r.Spec, before.Operators)
+		}
+	}
 	if m.Has(feature.LiveRescale) && alive && !r.Fresh {
 		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
 	}

@@ -22,8 +22,8 @@ import (
 )
 
 // restore reads the metadata of a snapshot, and checks that a job may begin from it: that every file is there, and
-// that its states fit the specification.
-func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
+// that its states fit the specification, which gets the key groups that the program has left open.
+func (s *Services) restore(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	from.Path = strings.TrimSuffix(from.Path, "/"+storage.MetadataName)
 	what := "the job cannot begin from " + from.Path
 	r, err := s.states.OpenSnapshot(ctx, from.Path)
@@ -37,6 +37,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
 	}
+	s.inheritKeyGroups(spec, submitted, r)
 	if e := r.CheckFits(spec, from.AllowNonRestoredState, s.node.ClusterVersion()); e != nil {
 		e.Message = what + ": " + e.Message
 		return nil, nil, e

@@ -19,12 +19,12 @@ import (
 // readRestore reads what a job is to begin from. If it cannot be read a job of the
 // name may be joined all the same, but none is made: what is returned then lacks
 // the hash, without which the log refuses it.
-func (j *jobService) readRestore(ctx context.Context, spec *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
+func (j *jobService) readRestore(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if from == nil {
 		return nil, nil, nil
 	}
 	if from.Job != "" {
-		if r, was, e = j.s.continued(ctx, spec, from); e != nil {
+		if r, was, e = j.s.continued(ctx, spec, submitted, from); e != nil {
 			return &internalv1.Restore{From: &holdfastv1.RestoreFrom{Job: from.Job, CheckpointId: from.CheckpointId}}, nil, e
 		}
 		return r, was, nil
@@ -40,7 +40,7 @@ func (j *jobService) readRestore(ctx context.Context, spec *holdfastv1.JobSpec, 
 	if j.s.cfg.Storages == nil {
 		return unread, nil, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, "this node cannot read snapshots: it has no checkpoint storage")
 	}
-	r, was, e = j.s.restore(ctx, spec, &holdfastv1.RestoreFrom{
+	r, was, e = j.s.restore(ctx, spec, submitted, &holdfastv1.RestoreFrom{
 		Path: path, AllowNonRestoredState: from.AllowNonRestoredState, ClaimMode: max(from.ClaimMode, holdfastv1.ClaimMode_CLAIM_MODE_NO_CLAIM),
 		OutputMode: from.OutputMode})
 	if e != nil {

@@ -39,6 +39,8 @@ type Config struct {
 	ShortOf func(m *coordinator.Machine, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
 	// DescribeFlow adds the flow through its subtasks to the description of a job, where this node leads.
 	DescribeFlow func(m *coordinator.Machine, d *holdfastv1.JobDescription)
+	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
+	CheckpointDir string
 	// KeepState is how long the state of a job can be had that was ended, or has failed.
 	KeepState time.Duration
 	// FindOffsets asks a process whose stream is on this node where a source continues.

@@ -94,6 +94,8 @@ type Config struct {
 	// StateDir is where state backends have their directories, in holdfast-state;
 	// empty: state in DataDir. What they have there is removed when the node starts.
 	StateDir string
+	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
+	CheckpointDir string
 	// KeepState is how long the state of a job can be had that was ended, or has failed.
 	KeepState time.Duration
 	// StateCacheBytes bounds the memory that each backend takes for its caches.
@@ -140,7 +142,7 @@ func DefaultConfig() Config { return FromSettings(config.Default().Node) }
 // FromConfig builds a Config from a node's configuration file, environment and flags.
 func FromConfig(c config.Config) Config {
 	cfg := FromSettings(c.Node)
-	cfg.AllowedRoots = c.AllowedRoots()
+	cfg.AllowedRoots, cfg.CheckpointDir = c.AllowedRoots(), c.Job.Checkpointing.Dir
 	return cfg
 }
 

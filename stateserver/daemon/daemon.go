@@ -129,8 +129,8 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		ReconnectGrace: cfg.ReconnectGrace, TakeOverTimeout: cfg.TakeOverTimeout, StandByTime: cfg.StandByTime, ScaleUpDelay: cfg.ScaleUpDelay, ScaleDownDelay: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout, JoinAddresses: cfg.JoinAddresses, Clock: cfg.Clock, StatusInterval: cfg.StatusInterval, MaxStreams: cfg.MaxStreams, Logger: cfg.Logger,
 		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateDiskBytes: cfg.StateDiskBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
-		NoStandbyCopies: cfg.NoStandbyCopies,
-		Backup:          cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
+		NoStandbyCopies: cfg.NoStandbyCopies, CheckpointDir: cfg.CheckpointDir,
+		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
 		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: newConnectors(env, delivery), Delivery: delivery, Publish: cfg.Publish,
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,

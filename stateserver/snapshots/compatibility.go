@@ -156,6 +156,16 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("operator %q %s", now.Uid, what), "operator_uid", now.Uid)
 }
 
+// HashedOperators returns the operators of the snapshot, except those whose max parallelism there is the number of a source's partitions.
+func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
+	for _, o := range r.snap.Metadata.Operators {
+		if len(o.Operator.GetStates()) == 0 || !r.byPartition(o.Operator.GetUid()) {
+			operators = append(operators, o.Operator)
+		}
+	}
+	return operators
+}
+
 // Partitions returns how many partitions a source had in the snapshot, if the job restores its co-partitioned state and keeps it by partition.
 // Otherwise it returns 0.
 func (r *Reader) Partitions(spec *holdfastv1.JobSpec, source string) (n uint32) {

@@ -56,7 +56,7 @@ type DraftConfig struct {
 }
 
 const (
-	defaultGroups = 128      // key groups of a new operator, as of a job that names none
+	defaultGroups = 128      // key groups of an operator in a savepoint without a base
 	draftInline   = 20 << 10 // as execution.checkpointing.data-inline-threshold by default
 )
 
@@ -143,7 +143,11 @@ func (d *Draft) Change(c *holdfastv1.OperatorChange) string {
 		return ""
 	}
 	if o == nil {
-		o = d.add(&holdfastv1.OperatorSnapshot{Operator: &holdfastv1.Operator{Uid: c.OperatorUid, Parallelism: 1, MaxParallelism: defaultGroups}})
+		groups := uint32(defaultGroups)
+		if d.cfg.Base != nil {
+			groups = jobspec.KeyGroupsBeside(d.cfg.Base.HashedOperators())
+		}
+		o = d.add(&holdfastv1.OperatorSnapshot{Operator: &holdfastv1.Operator{Uid: c.OperatorUid, Parallelism: 1, MaxParallelism: groups}})
 	}
 	if c.MaxParallelism != 0 {
 		if d.byPartition(o) {

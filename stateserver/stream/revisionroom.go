@@ -54,21 +54,28 @@ func (r *revisionRoom) makeRoom(m watermark.Mark) watermark.Mark {
 		r.lookedAt, r.full = time.Now(), r.nearlyFull(r.operators)
 	}
 	if r.full {
-		r.giveUp(m, "the state is near state.memory.max-size")
+		r.giveUp(m, "the state is near state.memory.max-size or its quota")
 	}
 	return r.raise(m)
 }
 
-// nearlyFull reports whether a state of one of the operators is near the limit of the memory backend.
+// nearlyFull reports whether a state of one of the operators is near the limit of the memory backend. Without that limit, the job's
+// quota counts.
 func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
 	r.x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		if v, ok := m.Subtask(r.x.hold.subtask); !ok || v.OnHost {
+		v, ok := m.Subtask(r.x.hold.subtask)
+		if !ok || v.OnHost {
 			return
 		}
 		space, _ := m.SpaceOf(r.x.hold.subtask)
+		if len(space.States) > 0 && space.States[0].MaxBytes == 0 {
+			used, limit := m.LogUsage(v.JobID)
+			full = limit > 0 && float64(used) > roomPart*float64(limit)
+			return
+		}
 		for _, d := range space.States {
 			bytes, _, err := k.Bytes(r.x.hold.subtask, d.ID)
-			full = full || err == nil && d.MaxBytes > 0 && float64(bytes) > roomPart*float64(d.MaxBytes) && slices.Contains(operators, r.x.hold.shape.owners[d.ID])
+			full = full || err == nil && float64(bytes) > roomPart*float64(d.MaxBytes) && slices.Contains(operators, r.x.hold.shape.owners[d.ID])
 		}
 	})
 	return full

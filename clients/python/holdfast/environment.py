@@ -76,7 +76,8 @@ class StreamExecutionEnvironment(Settings):
         return "auto" if self._auto else self._parallelism
 
     def set_max_parallelism(self, max_parallelism: int) -> StreamExecutionEnvironment:
-        """Sets the number of key groups; 0 means 128. A co-partitioned source may have at most that many partitions."""
+        """Sets the number of key groups. With 0, restored state keeps its key groups, and a new job gets 720 on rocksdb and 128
+        on other backends. A co-partitioned source may have at most that many partitions."""
         self._max_parallelism = max_parallelism
         return self
 

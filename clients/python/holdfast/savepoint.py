@@ -277,8 +277,8 @@ class Draft(_Closing):
         ])
 
     def set_max_parallelism(self, operator: str, number: int) -> None:
-        """Sets the number of key groups of an operator's state, which must match the job's. By default it stays unchanged, or
-        is 128 for a new operator."""
+        """Sets the number of key groups of an operator's state, which must match the job's. By default it stays unchanged, and
+        a new operator gets the default of the others, or 128."""
         self._change(operator_uid=operator, max_parallelism=number)
 
     def remove_operator(self, operator: str) -> None:

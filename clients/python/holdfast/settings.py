@@ -80,7 +80,7 @@ class Settings:
             retention=self._enum("CHECKPOINT_RETENTION_", "execution.checkpointing.externalized-checkpoint-retention"),
         )
         self._incremental_set = get("execution.checkpointing.incremental") is not None
-        self._backend = job.StateBackend(name=get("state.backend.type", "memory"))
+        self._backend = job.StateBackend(name=get("state.backend.type"))
         self._restart: job.RestartStrategy | None = None
         self._restore = job.RestoreFrom(
             path=get("execution.state-recovery.path"),
@@ -231,7 +231,7 @@ class Settings:
             spec.record_error_action = self._errors.proto()
         spec.checkpoint.CopyFrom(self._checkpoint)
         spec.state_backend.CopyFrom(self._backend)
-        if self._backend.name == "memory" and not self._backend.memory_max_size:
+        if self._backend.name in ("", "memory") and not self._backend.memory_max_size:
             spec.state_backend.memory_max_size = self._config.get("state.memory.max-size", 0)
         strategy = self._restart or self._configured_strategy()
         if strategy is not None:

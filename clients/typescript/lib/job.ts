@@ -13,7 +13,7 @@ export interface JobOptions {
   /** In ms. Operator state and the guarantees of sinks need checkpoints. */
   checkpointInterval?: number
   parallelism?: number | "auto"
-  /** The number of key groups, 128 by default. */
+  /** The number of key groups. A new job gets 720 on `rocksdb`, and otherwise 128. */
   maxParallelism?: number
   /** What happens when a function throws, in operators that have no policy of their own. By default the job restarts. */
   onRecordError?: RecordErrorAction

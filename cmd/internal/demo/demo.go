@@ -170,7 +170,7 @@ func (d *demo) startCluster(ctx context.Context) (err error) {
 	if d.cluster, err = nodes.Create(filepath.Join(d.dir, "cluster"), nodeCount, 0, ""); err != nil {
 		return err
 	}
-	d.cluster.Bound = true
+	d.cluster.Bound, d.cluster.NoCheckpointDir = true, true
 	if _, err = d.cluster.Start(d.server); err != nil {
 		return err
 	}

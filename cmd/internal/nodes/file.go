@@ -22,8 +22,7 @@ const fileVersion = 2
 type file struct {
 	Version int    `json:"version"`
 	TLSDir  string `json:"tls_dir,omitempty"`
-	// AllowedRoots are those of storage.allowed-roots, beside the cluster's own directory
-	// for savepoints.
+	// AllowedRoots are those of storage.allowed-roots, beside the cluster's own directories.
 	AllowedRoots []string `json:"allowed_roots,omitempty"`
 	// DataRoots are passed to the nodes as connector.allowed-roots.
 	DataRoots []string `json:"data_roots,omitempty"`

@@ -1,6 +1,6 @@
 // Package nodes runs the nodes of a cluster as processes of this machine, all
 // in one directory: cluster.json (names, addresses, pids), <name>/ (data),
-// logs/<name>.log and savepoints/. The directory is the truth; any number of programs may work
+// logs/<name>.log, checkpoints/ and savepoints/. The directory is the truth; any number of programs may work
 // with it.
 package nodes
 
@@ -32,11 +32,13 @@ type Cluster struct {
 	Bound bool
 	// Flags are given to each node that is started, beside its own.
 	Flags []string
+	// NoCheckpointDir keeps the nodes from giving CheckpointDir to jobs, so a job that names nothing has its state in the log.
+	NoCheckpointDir bool
 
 	mu     sync.Mutex
 	nodes  []Node
 	tlsDir string
-	// roots are the allowed roots besides SavepointDir.
+	// roots are the allowed roots besides SavepointDir and CheckpointDir.
 	roots     []string
 	dataRoots []string
 	replaced  string

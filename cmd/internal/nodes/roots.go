@@ -7,20 +7,33 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // SavepointDir returns the cluster's own directory for savepoints, as a URL; "" where its
 // path cannot be written as one.
-func (c *Cluster) SavepointDir() string {
-	url := "file://" + c.savepoints()
+func (c *Cluster) SavepointDir() string { return c.ownRoot("savepoints") }
+
+// CheckpointDir is like SavepointDir for checkpoints.
+func (c *Cluster) CheckpointDir() string { return c.ownRoot("checkpoints") }
+
+func (c *Cluster) ownRoot(name string) string {
+	url := "file://" + filepath.Join(c.dir, name)
 	if checkRoot(url) != nil {
 		return ""
 	}
 	return url
 }
 
-func (c *Cluster) savepoints() string { return filepath.Join(c.dir, "savepoints") }
+// checkpointEnv returns the variable that gives a node the cluster's checkpoint directory, unless the user has configured another one.
+func (c *Cluster) checkpointEnv() []string {
+	const key = "execution.checkpointing.dir"
+	if c.NoCheckpointDir || config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()}).IsSet(key) {
+		return nil
+	}
+	return []string{config.Variable(key) + "=" + c.CheckpointDir()}
+}
 
 // checkRoot refuses what a node would refuse, or would read as two roots.
 func checkRoot(url string) error {
@@ -44,7 +57,7 @@ func (c *Cluster) Allow(urls ...string) (added []string, err error) {
 	}
 	err = c.locked(func() error {
 		for _, u := range urls {
-			if !slices.Contains(c.roots, u) && u != c.SavepointDir() {
+			if !slices.Contains(c.roots, u) && u != c.SavepointDir() && u != c.CheckpointDir() {
 				c.roots, added = append(c.roots, u), append(added, u)
 			}
 		}
@@ -64,8 +77,11 @@ func (c *Cluster) Disallow(urls ...string) error {
 // rootArgs returns the flag with the allowed roots. A root must exist when a node starts.
 func (c *Cluster) rootArgs() ([]string, error) {
 	roots := slices.Clone(c.roots)
-	if own := c.SavepointDir(); own != "" {
-		if err := os.MkdirAll(c.savepoints(), 0o755); err != nil {
+	for _, own := range []string{c.CheckpointDir(), c.SavepointDir()} {
+		if own == "" {
+			continue
+		}
+		if err := os.MkdirAll(strings.TrimPrefix(own, "file://"), 0o755); err != nil {
 			return nil, err
 		}
 		roots = append([]string{own}, roots...)

@@ -23,7 +23,7 @@ func TestAllow_IsKeptForLaterStarts(t *testing.T) {
 	again, err := Open(c.Dir())
 	require.NoError(t, err)
 	args, err := again.rootArgs()
-	want := []string{"--storage-allowed-roots", "file://" + c.Dir() + "/savepoints,s3://bucket/savepoints"}
+	want := []string{"--storage-allowed-roots", "file://" + c.Dir() + "/savepoints,file://" + c.Dir() + "/checkpoints,s3://bucket/savepoints"}
 	if err != nil || !slices.Equal(args, want) {
 		t.Fatalf("%v, %v; want %v", args, err, want)
 	}

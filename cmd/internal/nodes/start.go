@@ -62,7 +62,7 @@ func (c *Cluster) launch(binary string, n *Node) error {
 	}
 	p, err := procs.Start(procs.Spec{
 		Path: binary, Args: slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.connectorArgs(binary), c.Flags),
-		Stdout: log, Stderr: log,
+		Env: c.checkpointEnv(), Stdout: log, Stderr: log,
 		DieWithParent: c.Bound,
 	})
 	if err != nil {

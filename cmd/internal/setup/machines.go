@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/authority"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 )
 
 // maxMachines is how many first members a cluster may have.
@@ -25,6 +26,8 @@ type Machines struct {
 	Port, PeerPort uint16
 	// ConfigDir is where the files of a node will be on its machine.
 	ConfigDir string
+	// CheckpointDir is the URL of the default directory for checkpoints; it may be empty.
+	CheckpointDir string
 }
 
 // NodeName returns the name of the i-th node, from 0.
@@ -49,6 +52,12 @@ func (m Machines) Check() error {
 		return exit.Errorf(exit.Usage, "--port and --peer-port must be two ports from 1 to 65535")
 	case !path.IsAbs(m.ConfigDir):
 		return exit.Errorf(exit.Usage, "--config-dir must be an absolute path, got %q", m.ConfigDir)
+	case strings.Contains(m.CheckpointDir, ","):
+		return exit.Errorf(exit.Usage, "--checkpoint-dir must not contain a comma, which separates allowed roots")
+	case m.CheckpointDir != "":
+		if _, e := jobspec.Directory(m.CheckpointDir); e != nil {
+			return exit.Errorf(exit.Usage, "--checkpoint-dir: %s", e.Message)
+		}
 	}
 	for i, host := range m.Hosts {
 		if err := CheckHost(host); err != nil {
@@ -107,8 +116,12 @@ func (m Machines) configuration(i int) string {
 		all = host
 	}
 	file := func(name string) string { return path.Join(m.ConfigDir, name) }
+	checkpoints := "# execution.checkpointing.dir: s3://BUCKET/checkpoints"
+	if m.CheckpointDir != "" {
+		checkpoints = fmt.Sprintf("execution.checkpointing.dir: %q", m.CheckpointDir)
+	}
 	return fmt.Sprintf(configuration, NodeName(i), address(all, m.Port), address(host, m.Port), address(all, m.PeerPort), address(host, m.PeerPort),
-		strings.Join(members, ","), file("node.crt"), file("node.key"), file(authority.OfClients+".crt"), file(authority.OfNodes+".crt"), "group:"+Administrators, file(TokensFile))
+		strings.Join(members, ","), file("node.crt"), file("node.key"), file(authority.OfClients+".crt"), file(authority.OfNodes+".crt"), "group:"+Administrators, file(TokensFile), checkpoints)
 }
 
 const configuration = `# Written by holdfast init. docs/configuration.md has all keys.
@@ -120,6 +133,9 @@ peer-listen: %[4]q
 peer-advertise: %[5]q
 # After the first start, replace this by join: true.
 initial-cluster: %[6]q
+
+# With a directory that all nodes reach, the state of jobs can grow beyond memory.
+%[13]s
 
 tls.client:
   cert-file: %[7]q

@@ -56,7 +56,7 @@ func (r *rig) start() *harness.Operator {
 	env := slices.Concat(r.shop.env, chaos.Patient(), r.command.Env, []string{
 		"DATABASE=" + r.db.URL(), "LAKE=" + r.lake, "ROLLOVER=300 ms",
 		"HOLDFAST_JOB_NAME=" + jobName, "HOLDFAST_PARALLELISM=2", fmt.Sprint("HOLDFAST_RELEASE=v", r.release),
-		"HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=200 ms", "HOLDFAST_EXECUTION_CHECKPOINTING_DIR=" + r.cluster.CheckpointDir(jobName),
+		"HOLDFAST_STATE_BACKEND_TYPE=memory", "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=200 ms", "HOLDFAST_EXECUTION_CHECKPOINTING_DIR=" + r.cluster.CheckpointDir(jobName),
 	})
 	return harness.StartProgram(r.t, r.command.Path, r.command.Args, r.cluster.Addresses(), env...)
 }

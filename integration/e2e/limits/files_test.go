@@ -34,6 +34,7 @@ func withinMemory(t *testing.T, orders iter.Seq[generator.Order], job func(rows 
 	require.NoError(t, generator.WriteCSV(file, orders))
 
 	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses()...))
+	env.SetStateBackend(holdfast.MemoryStateBackend{})
 	env.SetCheckpointStorage(c.CheckpointDir("checkpoints"))
 	source := filesystem.NewSource(file, format.CSV())
 	job(holdfast.FromSource(env, "orders", source, holdfast.FromRow[order]), c.FilesDir())

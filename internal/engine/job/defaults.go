@@ -81,13 +81,14 @@ func (e *Environment) readCheckpointStorage() {
 
 func milliseconds(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 
-// stateBackend returns the program's backend, or else the configured one. The size limit defaults to the configured one.
+// stateBackend returns the program's backend, or else the configured one; without a name the cluster chooses. The size limit
+// defaults to the configured one.
 func (e *Environment) stateBackend() *holdfastv1.StateBackend {
 	b := &holdfastv1.StateBackend{Name: e.defaults.job.StateBackend}
 	if e.Backend != nil {
 		b = e.Backend()
 	}
-	if b.Name == "memory" && b.MemoryMaxSize == 0 && e.defaults.set("state.memory.max-size") {
+	if (b.Name == "" || b.Name == "memory") && b.MemoryMaxSize == 0 && e.defaults.set("state.memory.max-size") {
 		b.MemoryMaxSize = uint64(e.defaults.job.MemoryMaxSize)
 	}
 	return b

@@ -1373,7 +1373,7 @@ type Operator struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Subtasks, from 1. 0 is not allowed.
 	Parallelism uint32 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	// Key groups of the operator's keyed state; 0 means 128. At most 32768.
+	// Key groups of the operator's keyed state, at most 32768. 0: those of the restored state, else 720 on rocksdb, else 128.
 	MaxParallelism uint32             `protobuf:"varint,4,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
 	Inputs         []*OperatorInput   `protobuf:"bytes,5,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	States         []*StateDescriptor `protobuf:"bytes,6,rep,name=states,proto3" json:"states,omitempty"`
@@ -3270,9 +3270,9 @@ func (x *ExponentialDelay) GetAttemptsBeforeResetBackoff() uint32 {
 type StateBackend struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// memory (old name jobmanager), filesystem (or hashmap), rocksdb, or the name of a
-	// factory that the nodes have.
+	// factory that the nodes have. Empty: rocksdb if checkpoints go to a directory and memory_max_size is 0, else memory.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Of memory: bytes of keys and values of one named state of a subtask; 0 means 5 MiB.
+	// Of memory: bytes of keys and values of one named state of a subtask. 0 means 5 MiB in a submission that names memory, else no limit.
 	MemoryMaxSize uint64 `protobuf:"varint,2,opt,name=memory_max_size,json=memoryMaxSize,proto3" json:"memory_max_size,omitempty"`
 	// What a factory of a user's own is told.
 	Options       map[string]string `protobuf:"bytes,3,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`

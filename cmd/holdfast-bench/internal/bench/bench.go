@@ -106,7 +106,7 @@ func (c *cluster) start(ctx context.Context, n int, flags []string) (err error) 
 	if c.local, err = nodes.Create(c.dir, n, 0, ""); err != nil {
 		return err
 	}
-	c.local.Bound, c.local.Flags = true, flags
+	c.local.Bound, c.local.NoCheckpointDir, c.local.Flags = true, true, flags
 	if _, err := c.local.Start(c.cfg.Binary); err != nil {
 		return err
 	}

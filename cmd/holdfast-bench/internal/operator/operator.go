@@ -52,6 +52,7 @@ func Run(ctx context.Context, args []string) error {
 	env := holdfast.GetExecutionEnvironment(holdfast.WithLogger(quiet()))
 	env.EnableCheckpointing(*interval)
 	env.SetCheckpointStorage(*directory)
+	env.SetStateBackend(holdfast.MemoryStateBackend{})
 	source := kafka.NewSource(*input, kafka.Properties{"bootstrap.servers": *servers, "auto.offset.reset": "earliest"})
 	began := sync.OnceFunc(func() { fmt.Println("{}") })
 	read := holdfast.FromSource(env, "input", source, func(r holdfast.Record) (string, error) {

@@ -57,6 +57,7 @@ DIR/cluster.json. With --base-port P, node i listens on port P+i-1 for clients a
 for other nodes. Each node also serves the console and the REST API on free ports; --output
 json shows these ports for all nodes.
 
+Checkpoints go to DIR/checkpoints, unless a job names another place or the memory backend.
 Savepoints may be written below DIR/savepoints, which is where ` + "`holdfast savepoint`" + ` and
 ` + "`holdfast stop`" + ` put them by default. --allowed-root allows another directory, and so does
 storage.allowed-roots in the environment or the configuration file. A directory stays allowed

@@ -38,7 +38,8 @@ start" does. Commands and programs on this machine use that cluster as the admin
 
 With --hosts, the command starts nothing. It writes a directory for each machine with the
 node's configuration and certificate; copy that directory to --config-dir on the machine. It
-also adds a context named after DIR.
+also adds a context named after DIR. Give it a --checkpoint-dir that all machines reach, so
+that the state of jobs can grow beyond memory.
 
 Anyone who can read DIR/tls can impersonate any user or node, so keep that directory off the
 nodes. Certificates are valid for a year; "holdfast certificate create" issues new ones.`,
@@ -52,6 +53,7 @@ nodes. Certificates are valid for a year; "holdfast certificate create" issues n
 	flags.Uint16Var(&machines.Port, "port", 7070, "`port` for clients, with --hosts")
 	flags.Uint16Var(&machines.PeerPort, "peer-port", 7080, "`port` for other nodes, with --hosts")
 	flags.StringVar(&machines.ConfigDir, "config-dir", "/etc/holdfast", "`directory` of a node's files on its machine, with --hosts")
+	flags.StringVar(&machines.CheckpointDir, "checkpoint-dir", "", "`URL` of the default directory for checkpoints, with --hosts")
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		if err := rules.CheckName(admin); err != nil {
 			return exit.Errorf(exit.Usage, "--admin: %w", err)
@@ -59,6 +61,8 @@ nodes. Certificates are valid for a year; "holdfast certificate create" issues n
 		switch local := !flags.Changed("hosts"); {
 		case local && (flags.Changed("port") || flags.Changed("peer-port") || flags.Changed("config-dir")):
 			return exit.Errorf(exit.Usage, "--port, --peer-port and --config-dir require --hosts; nodes on this machine choose free ports")
+		case local && flags.Changed("checkpoint-dir"):
+			return exit.Errorf(exit.Usage, "--checkpoint-dir requires --hosts; nodes on this machine use DIR/checkpoints")
 		case local:
 			return a.initLocal(ctx, dir, admin, count)
 		case flags.Changed("nodes") || len(machines.Hosts) == 0:
@@ -145,6 +149,9 @@ func (a *Commands) initMachines(dir, admin string, m setup.Machines) error {
 	}
 	if err := known.Save(); err != nil {
 		return err
+	}
+	if m.CheckpointDir == "" {
+		a.Note("the nodes have no checkpoint directory, so jobs keep their state in memory; to let it grow, set execution.checkpointing.dir in each holdfast.yaml")
 	}
 	var views []machineView
 	t := render.Table{Header: []string{"NODE", "HOST", "FILES"}}

@@ -97,6 +97,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	if v.rate != "" {
 		a.WriteField(w, "records", "%s", v.rate)
 	}
+	if v.StateBackend != "" {
+		a.WriteField(w, "backend", "%s", v.StateBackend)
+	}
 	if v.CheckpointIntervalMs == 0 {
 		a.WriteField(w, "checkpoints", "disabled")
 	} else {

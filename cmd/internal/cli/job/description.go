@@ -79,6 +79,7 @@ type descriptionView struct {
 	view.Job
 	CheckpointIntervalMs uint64          `json:"checkpoint_interval_ms"`
 	CheckpointMode       string          `json:"checkpoint_mode,omitempty"`
+	StateBackend         string          `json:"state_backend,omitempty"`
 	Reason               *view.Error     `json:"reason,omitempty"`
 	Operators            []operatorView  `json:"operators"`
 	SubtaskList          []subtaskView   `json:"subtask_list"`
@@ -163,6 +164,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 	}
 	v.Exceptions, v.Sinks = viewExceptions(d.GetExceptions()), view.SinksOf(d.GetSinks())
 	v.Generations, v.Locked = viewGenerations(d.GetGenerations()), d.GetLocked()
+	v.StateBackend = d.GetSpec().GetStateBackend().GetName()
 	v.RestartStrategy = strategyText(d.GetSpec().GetRestartStrategy())
 	return v
 }

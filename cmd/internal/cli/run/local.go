@@ -115,22 +115,17 @@ func layOutLocal(dir string, f runFlags) (c *nodes.Cluster, err error) {
 	if c, err = nodes.Create(dir, 1, 0, ""); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(checkpointDir(c), 0o755); err != nil {
-		return nil, err
-	}
-	if _, err := core.AllowRoots(c, []string{checkpointDir(c)}); err != nil {
+	if _, err := core.AllowRoots(c, nil); err != nil {
 		return nil, err
 	}
 	return c, core.AllowData(c, append([]string{"."}, f.dataRoots...)...)
 }
 
-func checkpointDir(c *nodes.Cluster) string { return filepath.Join(c.Dir(), "checkpoints") }
-
 // localDefaults returns the variables that let a job of any size survive its node, for the keys that the user has not set.
 func localDefaults(c *nodes.Cluster) (env []string) {
 	given := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()})
 	for key, value := range map[string]string{
-		"execution.checkpointing.dir": "file://" + checkpointDir(c), "execution.checkpointing.interval": "1 s", "state.backend.type": "filesystem",
+		"execution.checkpointing.dir": c.CheckpointDir(), "execution.checkpointing.interval": "1 s",
 	} {
 		if !given.IsSet(key) {
 			env = append(env, "HOLDFAST_"+strings.ToUpper(strings.ReplaceAll(key, ".", "_"))+"="+value)

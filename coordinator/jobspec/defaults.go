@@ -1,0 +1,104 @@
+package jobspec
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// This file has the defaults that depend on the cluster or on earlier jobs (feature.AutoBackend). submitted is always the specification as
+// the program sent it, and spec its normalized form.
+
+// manyKeyGroups is the max parallelism of a new job on rocksdb. Its 30 divisors let most parallelisms share the state evenly.
+const manyKeyGroups = 720
+
+// namesBackend reports whether a program has chosen its backend. A limit for the memory backend counts as choosing that one.
+func namesBackend(submitted *holdfastv1.JobSpec) bool {
+	return submitted.GetStateBackend().GetName() != "" || submitted.GetStateBackend().GetMemoryMaxSize() != 0
+}
+
+// TakesDirectory reports whether a program leaves the directory of its checkpoints to the cluster.
+func TakesDirectory(submitted *holdfastv1.JobSpec) bool {
+	c := submitted.GetCheckpoint()
+	namesMemory := namesBackend(submitted) && backends[submitted.StateBackend.Name] == coordinator.MemoryBackend
+	return c.GetIntervalMs() > 0 && c.Directory == "" && c.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_JOBMANAGER && !namesMemory
+}
+
+func checkpointsToFiles(s *holdfastv1.JobSpec) bool {
+	return s.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
+}
+
+// ChooseBackend fills in the backend, and the key groups of a job that starts without state. continued is the job whose state it takes, or
+// nil. hasRocksDB says whether all nodes have that backend.
+func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bool) {
+	// A node without a default directory must not move large state into the log.
+	if TakesDirectory(submitted) && !checkpointsToFiles(spec) && checkpointsToFiles(continued) && continued.StateBackend.Name == coordinator.RocksDBBackend {
+		spec.Checkpoint.Directory, spec.Checkpoint.Storage = continued.Checkpoint.Directory, continued.Checkpoint.Storage
+	}
+	if !namesBackend(submitted) {
+		spec.StateBackend.MemoryMaxSize = 0 // the quota bounds the state
+		if checkpointsToFiles(spec) && hasRocksDB {
+			spec.StateBackend.Name = coordinator.RocksDBBackend
+		}
+	}
+	declares := slices.ContainsFunc(submitted.Operators, func(o *holdfastv1.Operator) bool { return o.MaxParallelism != 0 })
+	if spec.StateBackend.Name == coordinator.RocksDBBackend && !declares {
+		for _, o := range spec.Operators {
+			o.MaxParallelism = max(manyKeyGroups, o.Parallelism)
+		}
+	}
+}
+
+// KeyGroupsBeside returns the key groups of an operator that is added to others. It gets the default that they got, because the operators of
+// a chain share their key groups.
+func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
+	has := func(groups uint32) bool {
+		return slices.ContainsFunc(others, func(o *holdfastv1.Operator) bool { return o.GetMaxParallelism() == groups })
+	}
+	if has(manyKeyGroups) && !has(defaultMaxParallelism) {
+		return manyKeyGroups
+	}
+	return defaultMaxParallelism
+}
+
+// InheritKeyGroups gives each operator without a declared max parallelism that of its predecessor in was. An operator with more subtasks
+// gets more key groups, so that its state is refused later.
+func InheritKeyGroups(spec, submitted *holdfastv1.JobSpec, was []*holdfastv1.Operator) {
+	for i, o := range spec.Operators {
+		if submitted.Operators[i].MaxParallelism != 0 {
+			continue
+		}
+		groups := KeyGroupsBeside(was)
+		if k := slices.IndexFunc(was, func(x *holdfastv1.Operator) bool { return x.GetUid() == o.Uid }); k >= 0 {
+			groups = was[k].MaxParallelism
+		}
+		o.MaxParallelism = max(groups, o.Parallelism)
+	}
+}
+
+// WithDefaultsOf returns a copy of spec in which the settings that the request leaves open are those of another job.
+func WithDefaultsOf(spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, other *holdfastv1.JobSpec) *holdfastv1.JobSpec {
+	spec = proto.CloneOf(spec)
+	if !namesBackend(r.Spec) && mayBeDefault(other) {
+		spec.StateBackend = proto.CloneOf(other.StateBackend)
+	}
+	if TakesDirectory(r.Spec) {
+		spec.Checkpoint.Directory, spec.Checkpoint.Storage = other.Checkpoint.Directory, other.Checkpoint.Storage
+	}
+	if r.DefaultIncremental {
+		spec.Checkpoint.Incremental = other.Checkpoint.Incremental
+	}
+	InheritKeyGroups(spec, r.Spec, other.Operators)
+	return spec
+}
+
+// mayBeDefault reports whether this or an earlier release gives a job's backend to a program that names none.
+func mayBeDefault(s *holdfastv1.JobSpec) bool {
+	if b := s.StateBackend; b.Name == coordinator.MemoryBackend {
+		return b.MemoryMaxSize == 0 || b.MemoryMaxSize == defaultMemoryMaxSize
+	}
+	return s.StateBackend.Name == coordinator.RocksDBBackend && checkpointsToFiles(s)
+}

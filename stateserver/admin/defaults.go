@@ -1,0 +1,105 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/snapshots"
+)
+
+// withDirectory returns a submitted specification with this node's checkpoint directory, if the program leaves that open.
+func (s *Services) withDirectory(submitted *holdfastv1.JobSpec, version uint32) *holdfastv1.JobSpec {
+	if s.cfg.CheckpointDir == "" || !feature.AutoBackend.EnabledAt(version) || !jobspec.TakesDirectory(submitted) {
+		return submitted
+	}
+	if e := s.checkDirectories(s.cfg.CheckpointDir); e != nil {
+		s.log.Warn("jobs do not get the node's execution.checkpointing.dir", "err", e.Message)
+		return submitted
+	}
+	spec := proto.CloneOf(submitted)
+	spec.Checkpoint.Directory = s.cfg.CheckpointDir
+	return spec
+}
+
+// chooseBackend fills in the backend and the key groups that a program leaves open.
+func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32) error {
+	if !feature.AutoBackend.EnabledAt(version) {
+		return nil
+	}
+	// A lagging node would miss the job's settings, and make a new version of a process that only reconnects.
+	if _, err := j.ofLeader(ctx, spec.Name); err == nil {
+		ctx, cancel := link.WithReserve(ctx, proposalWait)
+		defer cancel()
+		if e := j.s.catchUp(ctx); e != nil {
+			return failure.Status(e)
+		}
+	} else if status.Code(err) != codes.NotFound {
+		return err
+	}
+	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+		lacks := slices.ContainsFunc(m.SortedNodes(), func(n *internalv1.Node) bool { return !slices.Contains(n.StateBackends, coordinator.RocksDBBackend) })
+		jobspec.ChooseBackend(spec, r.Spec, predecessor(m, r, &internalv1.Restore{From: r.Restore}), !lacks)
+	})
+	return nil
+}
+
+// inheritKeyGroups gives a job the key groups of the snapshot that it starts from.
+func (s *Services) inheritKeyGroups(spec, submitted *holdfastv1.JobSpec, from *snapshots.Reader) {
+	if feature.AutoBackend.EnabledAt(s.node.ClusterVersion()) {
+		jobspec.InheritKeyGroups(spec, submitted, from.HashedOperators())
+	}
+}
+
+// predecessor returns the specification of the last job of the submitted name, if a new job would take its state. Otherwise it returns nil.
+func predecessor(m *coordinator.Machine, r *holdfastv1.SubmitRequest, restore *internalv1.Restore) *holdfastv1.JobSpec {
+	id, unknown := m.JobID(r.Spec.Name)
+	if unknown != nil || r.Fresh {
+		return nil
+	}
+	d := m.Describe(id)
+	if coordinator.Ended(d.GetSummary().GetStatus()) &&
+		m.WouldContinue(&internalv1.SubmitJob{Spec: r.Spec, SubmissionId: r.SubmissionId, Release: r.Release, Restore: restore}) == "" {
+		return nil
+	}
+	return d.GetSpec()
+}
+
+// knownVersion returns spec with the defaults of the newest generation that runs the same program, or nil if there is none. So a process
+// still joins its job after the defaults have changed, by an upgrade or in the nodes' configuration.
+func knownVersion(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, last *holdfastv1.JobDescription) *holdfastv1.JobSpec {
+	ids := []string{last.Summary.JobId}
+	if !coordinator.Ended(last.Summary.Status) {
+		for _, g := range last.Generations {
+			ids = append(ids, g.JobId)
+		}
+	} else if r.SubmissionId == "" || r.SubmissionId != last.Summary.SubmissionId {
+		return nil // only a process of its own run joins a job that has ended
+	}
+	for _, id := range slices.Backward(ids) {
+		d := m.Describe(id)
+		release := d.GetSummary().GetRelease()
+		if d == nil || release != r.Release && release != "" && r.Release != "" {
+			continue
+		}
+		kept := jobspec.WithDefaultsOf(spec, r, d.Spec)
+		if id == last.Summary.JobId && release == r.Release {
+			kept = jobspec.KeepUndefined(kept, d.Spec)
+		}
+		if coordinator.SameShape(kept, d.Spec) {
+			return kept
+		}
+	}
+	return nil
+}
