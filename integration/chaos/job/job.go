@@ -38,6 +38,8 @@ type Job struct {
 	// another state, too: what a new version of a program may change.
 	Maps int
 	More bool
+	// Ballast is the size in bytes of one more value for each key, which the job checks whenever it reads the key.
+	Ballast int
 	// StallFile lets the job hang at each record while the file is there; Broken lets it fail at each.
 	StallFile string
 	Broken    bool
@@ -60,6 +62,7 @@ func (j *Job) Flags(set *flag.FlagSet) {
 	set.BoolVar(&j.KeyBy, "key-by", false, "partition by the key, and not as the source does")
 	set.IntVar(&j.Maps, "maps", 0, "operators that change nothing")
 	set.BoolVar(&j.More, "more", false, "keep a second state")
+	set.IntVar(&j.Ballast, "ballast", 0, "bytes of further state for each key")
 	set.StringVar(&j.StallFile, "stall-file", "", "hang at each record while this file is there")
 	set.BoolVar(&j.Broken, "broken", false, "fail at each record")
 	set.StringVar(&j.Directory, "checkpoint-directory", "", "directory of the checkpoints")

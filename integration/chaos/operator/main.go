@@ -4,10 +4,14 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"log/slog"
+	"math"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"time"
@@ -69,6 +73,8 @@ type counter struct {
 	job   job.Job
 	count *holdfast.ValueState[int64]
 	last  *holdfast.ValueState[int64] // the offset of the newest record; nil unless the job has more
+
+	ballast *holdfast.ValueState[[]byte]
 }
 
 // Open declares the states.
@@ -76,6 +82,9 @@ func (c *counter) Open(ctx holdfast.RuntimeContext) (err error) {
 	c.count, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[int64]{Name: job.State})
 	if err == nil && c.job.More {
 		c.last, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[int64]{Name: "last"})
+	}
+	if err == nil && c.job.Ballast > 0 {
+		c.ballast, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[[]byte]{Name: "ballast"})
 	}
 	return err
 }
@@ -94,8 +103,37 @@ func (c *counter) FlatMap(r record, out holdfast.Collector[job.Result]) error {
 			return err
 		}
 	}
+	if c.ballast != nil {
+		if n, err = c.renewBallast(r.Key, n); err != nil {
+			return err
+		}
+	}
 	out.Collect(job.Result{Key: r.Key, Count: n + 1, Partition: int32(r.Partition), Offset: r.Offset})
 	return c.count.Update(n + 1)
+}
+
+// renewBallast replaces the ballast of a key, and returns its count. If the old ballast is wrong it returns a negative count, which the
+// oracle notices; an error could vanish with the restart that it causes.
+func (c *counter) renewBallast(key string, count int64) (int64, error) {
+	got, err := c.ballast.Value()
+	if err != nil {
+		return 0, err
+	}
+	if !bytes.Equal(got, c.ballastOf(key, count)) {
+		slog.Error("the ballast does not match the count", "key", key, "count", count, "bytes", len(got))
+		count = math.MinInt32
+	}
+	return count, c.ballast.Update(c.ballastOf(key, count+1))
+}
+
+// ballastOf returns incompressible bytes that follow from a key and its count.
+func (c *counter) ballastOf(key string, count int64) []byte {
+	if count == 0 {
+		return nil
+	}
+	b := make([]byte, c.job.Ballast)
+	_, _ = rand.NewChaCha8(sha256.Sum256(strconv.AppendInt([]byte(key+"="), count, 10))).Read(b) // never fails
+	return b
 }
 
 // misbehave hangs or fails, if the job is told to.

@@ -17,7 +17,8 @@ var printPlan = flag.Bool("plan", false, "print the faults of HOLDFAST_TEST_SEED
 // are killed and stopped, links are cut, disks fail, and the job moves to another
 // parallelism and state backend by a savepoint, some of it at the same time. Input, state,
 // every checkpoint that it looks at, output and shown offsets must agree. Beside it programs with
-// windows, timers and joins put out what follows from their records, once.
+// windows, timers and joins put out what follows from their records, once, and a job with large state on rocksdb is
+// rescaled and released again.
 func TestChaos(t *testing.T) {
 	seed := harness.Seed()
 	if *printPlan {
@@ -28,12 +29,15 @@ func TestChaos(t *testing.T) {
 	t.Logf("seed %d (HOLDFAST_TEST_SEED)", seed)
 	x := chaos.Start(t, seed, harness.Sink())
 	stop := x.Feed.Flow(30, 150*time.Millisecond) // with a request for each record the brokers would take a core
+	large := chaos.StartLarge(x)
 	timed := eventtime.NewBeside(t, x)
 	for end := time.Now().Add(harness.ChaosTime()); time.Now().Before(end); {
+		large.Step()
 		x.Step()
 		timed.Step()
 	}
 	timed.Finish()
+	large.Judge()
 	stop()
 	r := x.Report()
 	fmt.Println(r)
