@@ -68,10 +68,23 @@ func (l *Large) Step() {
 	l.T.Helper()
 	l.WaitRunning(0)
 	l.WaitProgress()
+	l.slowDownloads()
+	defer l.C.Heal()
 	if l.rescales < 2*l.versions-1 {
 		l.rescale()
 	} else {
 		l.release()
+	}
+}
+
+// slowDownloads throttles the links between the nodes. On one machine a download would otherwise end before the first read.
+func (l *Large) slowDownloads() {
+	for a := range l.C.Size() {
+		for b := range l.C.Size() {
+			if a != b {
+				l.C.SlowLink(a, b, 0, 8<<20)
+			}
+		}
 	}
 }
 
