@@ -208,23 +208,32 @@ func (m *Machine) StateOf(sel *holdfastv1.StateSelector) (StateView, *holdfastv1
 		return StateView{}, e
 	}
 	j := m.byID[id]
+	v, ok := stateView(j, sel.OperatorUid, sel.StateName)
+	if !ok {
+		return v, noSuchState(j, sel.OperatorUid, sel.StateName)
+	}
+	return v, hasCheckpoint(j, sel.CheckpointId)
+}
+
+func stateView(j jobState, uid, name string) (StateView, bool) {
 	for _, v := range j.Vertices {
 		for _, s := range v.StateIds {
-			if s.OperatorUid != sel.OperatorUid || s.StateName != sel.StateName {
+			if s.OperatorUid != uid || s.StateName != name {
 				continue
-			}
-			if e := hasCheckpoint(j, sel.CheckpointId); e != nil {
-				return StateView{}, e
 			}
 			out := StateView{StateID: s.Id, Descriptor: descriptor(j, s), KeyGroups: v.KeyGroups, ByPartition: v.CoPartitioned}
 			for _, st := range v.Subtasks {
 				out.Subtasks = append(out.Subtasks, SubtaskRange{st.Id, st.KeyGroupStart, st.KeyGroupEnd})
 			}
-			return out, nil
+			return out, true
 		}
 	}
-	return StateView{}, Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
-		fmt.Sprintf("job %q has no state %s of operator %s; it has: %s", j.Spec.Name, Quote(sel.StateName), Quote(sel.OperatorUid), stateNames(j)))
+	return StateView{}, false
+}
+
+func noSuchState(j jobState, uid, name string) *holdfastv1.Error {
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
+		fmt.Sprintf("job %q has no state %s of operator %s; it has: %s", j.Spec.Name, Quote(name), Quote(uid), stateNames(j)))
 }
 
 // OperatorStateOf finds the operator state that a selector names, and its job. It returns nil if the operator has no such state. Operator

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/version"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
@@ -185,9 +186,9 @@ func newStatsHandler(m *metrics) statsHandler {
 	h := statsHandler{m: m, methods: map[string]string{}}
 	for _, s := range []grpc.ServiceDesc{
 		holdfastv1.OperatorService_ServiceDesc, holdfastv1.JobService_ServiceDesc, holdfastv1.StateService_ServiceDesc, holdfastv1.ClusterService_ServiceDesc,
-		holdfastv1.AccessService_ServiceDesc,
+		holdfastv1.AccessService_ServiceDesc, simplev1.QueryService_ServiceDesc,
 	} {
-		short := strings.TrimPrefix(s.ServiceName, "holdfast.v1.")
+		short := s.ServiceName[strings.LastIndexByte(s.ServiceName, '.')+1:]
 		for _, x := range s.Methods {
 			h.methods["/"+s.ServiceName+"/"+x.MethodName] = short + "/" + x.MethodName
 		}

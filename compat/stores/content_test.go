@@ -3,6 +3,7 @@ package stores
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -128,4 +129,28 @@ func (c *cluster) scan(t *testing.T, s snapshot) []string {
 		}
 	}
 	return lines
+}
+
+// queries reads the jobs that ran when the release was killed, before any program is back. A query must show the checkpoint that the
+// release completed last. Where that has a directory, it is compared with a walk through the files.
+func (c *cluster) queries(t *testing.T) {
+	for _, backend := range backends {
+		var j job
+		c.json(t, &j, "describe", "running-"+backend)
+		checkpoint := []string{j.Name, "--checkpoint", fmt.Sprint(j.Newest)}
+		dir := fmt.Sprintf("%s/files/checkpoints/%s/chk-%d", root, j.ID, j.Newest)
+		if _, err := os.Stat(dir + "/_metadata"); err == nil {
+			checkpoint = []string{"--checkpoint", "file://" + dir}
+		}
+		var got, want struct {
+			Checkpoint uint64 `json:"checkpoint_id"`
+			Entries    []struct{ Key, Value any }
+		}
+		keys := []string{"--uid", "kinds", "--state", "count", "key-0", "key-1", "key-2", "key-3", "key-4", "key-5"}
+		c.json(t, &got, slices.Concat([]string{"state", "query", j.Name}, keys)...)
+		c.json(t, &want, slices.Concat([]string{"state", "get"}, checkpoint, keys)...)
+		if got.Checkpoint != j.Newest || len(got.Entries) != 6 || !slices.Equal(got.Entries, want.Entries) {
+			t.Errorf("%s: got %+v, want %+v from checkpoint %d", j.Name, got, want.Entries, j.Newest)
+		}
+	}
 }

@@ -29,6 +29,7 @@ func TestStores(t *testing.T) {
 			c := open(t, store)
 			t.Run("Jobs", func(t *testing.T) { c.jobs(t, release+"/jobs.txt") })
 			t.Run("States", func(t *testing.T) { c.states(t, release+"/states.txt") })
+			t.Run("Queries", c.queries)
 			t.Run("Programs", func(t *testing.T) {
 				t.Run("Output", func(t *testing.T) { t.Parallel(); c.output(t, release+"/output.txt") })
 				for _, backend := range backends {

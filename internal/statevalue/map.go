@@ -105,3 +105,13 @@ func (r *entryReader) next() {
 		r.ok = r.err == nil
 	}
 }
+
+// FindEntry returns the entry of a map that has a key.
+func FindEntry(m, key []byte, timed bool) (e Entry, found bool, err error) {
+	for len(m) > 0 && err == nil {
+		if e, m, err = NextEntry(m, timed); err == nil && string(e.Key) == string(key) {
+			return e, true, nil
+		}
+	}
+	return Entry{}, false, err
+}

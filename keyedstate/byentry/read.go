@@ -104,14 +104,12 @@ func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs i
 		if err := s.store.Get(stateID, keyGroup, []uint32{uint32(len(key))}, key, &vals, nowMs); err != nil {
 			return nil, false, err
 		}
-		for rest := vals.Values; len(rest) > 0; {
-			var e statevalue.Entry
-			if e, rest, err = statevalue.NextEntry(rest, st.TTLMs > 0); err != nil {
-				return nil, false, fmt.Errorf("%w: state %d: %w", keyedstate.ErrMalformed, stateID, err)
-			}
-			if bytes.Equal(e.Key, which) {
-				return e.Raw, true, nil
-			}
+		e, found, err := statevalue.FindEntry(vals.Values, which, st.TTLMs > 0)
+		if err != nil {
+			return nil, false, fmt.Errorf("%w: state %d: %w", keyedstate.ErrMalformed, stateID, err)
+		}
+		if found {
+			return e.Raw, true, nil
 		}
 	}
 	return nil, false, nil

@@ -69,6 +69,8 @@ var methods = map[string]method{
 
 	holdfastv1.StateService_Get_FullMethodName:              {role: ReadState},
 	holdfastv1.StateService_Scan_FullMethodName:             {role: ReadState},
+	holdfastv1.StateService_Query_FullMethodName:            {role: ReadState},
+	simplev1.QueryService_Query_FullMethodName:              {role: ReadState},
 	holdfastv1.StateService_DescribeSnapshot_FullMethodName: {role: Look, alone: withoutLeader},
 	holdfastv1.StateService_ReadSnapshot_FullMethodName:     {role: ReadState, alone: withoutLeader},
 	holdfastv1.StateService_VerifySnapshot_FullMethodName:   {role: ReadState, alone: withoutLeader},

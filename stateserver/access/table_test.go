@@ -70,6 +70,7 @@ func requests(r *rig, id string) map[string]func() []proto.Message {
 
 		"StateService.Get":              &holdfastv1.GetRequest{State: state, Keys: [][]byte{[]byte("key")}},
 		"StateService.Scan":             &holdfastv1.ScanRequest{State: state},
+		"StateService.Query":            &holdfastv1.QueryRequest{Job: job, OperatorUid: "counter", StateName: "count"},
 		"StateService.DescribeSnapshot": &holdfastv1.DescribeSnapshotRequest{Path: path},
 		"StateService.ReadSnapshot":     &holdfastv1.ReadSnapshotRequest{Path: path, OperatorUid: "counter", StateName: "count"},
 		"StateService.VerifySnapshot":   &holdfastv1.VerifySnapshotRequest{Path: path},

@@ -198,3 +198,10 @@ func (r *operatorStateRead) scan(q *holdfastv1.ScanRequest, cur scanCursor, size
 	}
 	return out, readError(es.Err())
 }
+
+func readError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, "the checkpoint cannot be read: "+err.Error()))
+}

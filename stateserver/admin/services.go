@@ -9,11 +9,13 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/output"
+	"github.com/holdfast-io/holdfast/stateserver/query"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -58,21 +60,23 @@ type Config struct {
 
 // Services answer calls on any node. link.Node.ToLeader forwards the calls that only the leader may answer.
 type Services struct {
-	cfg    Config
-	node   *link.Node
-	states *hosting.States
-	log    *slog.Logger
+	cfg     Config
+	node    *link.Node
+	states  *hosting.States
+	queries *query.Service
+	log     *slog.Logger
 }
 
 // New makes the services of a node.
 func New(node *link.Node, cfg Config) *Services {
-	return &Services{cfg: cfg, node: node, states: cfg.States, log: cfg.Logger}
+	return &Services{cfg: cfg, node: node, states: cfg.States, queries: query.New(node, cfg.States), log: cfg.Logger}
 }
 
 // Register adds the services to a server.
 func (s *Services) Register(g grpc.ServiceRegistrar) {
 	holdfastv1.RegisterJobServiceServer(g, &jobService{s: s})
 	holdfastv1.RegisterStateServiceServer(g, &stateService{s: s})
+	simplev1.RegisterQueryServiceServer(g, query.Typed{Service: s.queries})
 	holdfastv1.RegisterClusterServiceServer(g, &clusterService{s: s})
 }
 

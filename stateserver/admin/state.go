@@ -4,17 +4,20 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
-	"github.com/holdfast-io/holdfast/stateserver/hosting"
+	"github.com/holdfast-io/holdfast/stateserver/query"
 )
 
 // Bounds of one answer of the state service.
@@ -39,84 +42,46 @@ func (t *stateService) Get(ctx context.Context, r *holdfastv1.GetRequest) (*hold
 	if len(r.Keys) > maxGetKeys {
 		return nil, failure.InvalidRequest("keys", fmt.Sprintf("%d keys, at most %d are allowed; send several Gets", len(r.Keys), maxGetKeys))
 	}
-	out := &holdfastv1.GetResponse{}
 	if o, err := t.operatorState(ctx, r.State); err != nil {
 		return nil, err
 	} else if o != nil {
 		return o.get(r.Keys)
 	}
-	if h, err := t.onHosts(r.State); err != nil {
-		return nil, err
-	} else if h != nil {
-		return h.getAll(ctx, r)
-	}
-	var err error
-	t.s.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		v, e := m.StateOf(r.State)
-		if e != nil {
-			err = failure.Status(e)
-			return
-		}
-		out.Type, out.StateDescriptor = v.Descriptor.GetType(), v.Descriptor
-		size, now := 0, t.s.node.Now().UnixMilli()
-		for _, key := range r.Keys {
-			entry, e := getKey(k, v, r.State.CheckpointId, key, now)
-			if e != nil {
-				err = e
-				return
-			}
-			out.Entries = append(out.Entries, entry)
-			if size += len(entry.Value) + len(key) + entryOverheadBytes; size > maxPageBytes {
-				err = failure.InvalidRequest("keys", fmt.Sprintf("the values of the first %d keys take more than %d bytes; ask for fewer", len(out.Entries), maxPageBytes))
-				return
-			}
-		}
-	})
+	reader, err := t.reader(r.State)
 	if err != nil {
 		return nil, err
+	}
+	rows, err := reader.Keys(ctx, r.Keys, nil)
+	if err != nil {
+		return nil, finalReadError(r.State, err)
+	}
+	out := &holdfastv1.GetResponse{Type: reader.Source.Descriptor.GetType(), StateDescriptor: reader.Source.Descriptor}
+	for _, row := range rows {
+		out.Entries = append(out.Entries, &holdfastv1.StateEntry{Key: row.Key, Found: row.Found, Value: row.Value})
 	}
 	return out, nil
 }
 
-// getKey looks for a key in the subtask that owns its key group; where the key
-// group is the source's partition, which the key does not tell, in all.
-func getKey(k *keyed.Store, v coordinator.StateView, version uint64, key []byte, nowMs int64) (*holdfastv1.StateEntry, error) {
-	group := keyedstate.KeyGroup(key, max(v.KeyGroups, 1))
-	for _, st := range v.Subtasks {
-		if v.ByPartition {
-			for g := st.Start; g < st.End; g++ {
-				if e, err := lookup(k, st.ID, version, v.StateID, int64(g), key, nowMs); err != nil || e.Found {
-					return e, err
-				}
-			}
-		} else if group >= st.Start && group < st.End {
-			return lookup(k, st.ID, version, v.StateID, keyedstate.ByHash, key, nowMs)
-		}
-	}
-	return &holdfastv1.StateEntry{Key: key}, nil
+// Query implements holdfastv1.StateService.
+func (t *stateService) Query(ctx context.Context, r *holdfastv1.QueryRequest) (*holdfastv1.QueryResponse, error) {
+	return t.s.queries.Text(ctx, r)
 }
 
-func lookup(k *keyed.Store, subtask, version uint64, state uint32, group int64, key []byte, nowMs int64) (*holdfastv1.StateEntry, error) {
-	if !k.Has(subtask) {
-		return &holdfastv1.StateEntry{Key: key}, nil // its splits are not known yet
+// reader returns a reader of the keyed state that a selector names.
+func (t *stateService) reader(sel *holdfastv1.StateSelector) (*query.Reader, error) {
+	source := coordinator.StateSource{CheckpointID: sel.GetCheckpointId()}
+	var e *holdfastv1.Error
+	t.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { source.StateView, e = m.StateOf(sel) })
+	return &query.Reader{Node: t.s.node, States: t.s.states, Source: source}, failure.Status(e)
+}
+
+// finalReadError reports an unreachable checkpoint as RESTORE_FAILED. Get and Scan go through the leader, and there UNAVAILABLE would be
+// retried until it became NO_LEADER.
+func finalReadError(sel *holdfastv1.StateSelector, err error) error {
+	if s := status.Convert(err); sel.CheckpointId != 0 && s.Code() == codes.Unavailable {
+		return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, s.Message()))
 	}
-	vals := keyedstate.Values{NowMs: nowMs}
-	st, cfg, err := k.Subtask(subtask, version)
-	if err == nil {
-		entries := byentry.New(st, cfg)
-		err = entries.Get(state, group, []uint32{uint32(len(key))}, key, &vals, nowMs)
-		if err == nil && vals.Found[0] == byentry.Divided {
-			vals.Values, err = entries.Whole(state, group, key, hosting.WholeBytes, nowMs)
-			vals.Found[0] = byte(min(len(vals.Values), 1))
-		}
-	}
-	if errors.Is(err, byentry.ErrTooLong) {
-		err = fmt.Errorf("%w; use `holdfast state scan` to read it in parts", err)
-	}
-	if err != nil {
-		return nil, failure.InvalidRequest("keys", err.Error())
-	}
-	return &holdfastv1.StateEntry{Key: key, Found: vals.Found[0] == 1, Value: vals.Values}, nil
+	return err
 }
 
 // Scan implements holdfastv1.StateService.
@@ -137,44 +102,20 @@ func (t *stateService) Scan(ctx context.Context, r *holdfastv1.ScanRequest) (*ho
 	} else if o != nil {
 		return o.scan(r, cur, size)
 	}
-	out := &holdfastv1.ScanResponse{}
-	if h, err := t.onHosts(r.State); err != nil {
-		return nil, err
-	} else if h != nil {
-		out.Type, out.StateDescriptor = h.v.Descriptor.GetType(), h.v.Descriptor
-		return out, scanPage(h.has, func(st coordinator.SubtaskRange, at keyedstate.Cursor, limit, maxBytes int) (keyedstate.Page, keyedstate.Cursor, bool, error) {
-			return h.page(ctx, st, at, limit, maxBytes)
-		}, h.v, r, cur, size, out, t.s.node.Now().UnixMilli())
-	}
-	t.s.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		v, e := m.StateOf(r.State)
-		if e != nil {
-			err = failure.Status(e)
-			return
-		}
-		out.Type, out.StateDescriptor = v.Descriptor.GetType(), v.Descriptor
-		err = scanPage(k.Has, func(st coordinator.SubtaskRange, at keyedstate.Cursor, limit, maxBytes int) (keyedstate.Page, keyedstate.Cursor, bool, error) {
-			page, next, done, err := k.Scan(st.ID, r.State.CheckpointId, v.StateID, at, limit, maxBytes)
-			if err != nil {
-				err = failure.InvalidRequest("page_token", err.Error())
-			}
-			return page, next, done, err
-		}, v, r, cur, size, out, t.s.node.Now().UnixMilli())
-	})
+	reader, err := t.reader(r.State)
 	if err != nil {
 		return nil, err
 	}
-	return out, nil
+	out := &holdfastv1.ScanResponse{Type: reader.Source.Descriptor.GetType(), StateDescriptor: reader.Source.Descriptor}
+	return out, finalReadError(r.State, scanPage(ctx, reader, r, cur, size, out))
 }
 
-// pageReader reads a page of one subtask.
-type pageReader func(st coordinator.SubtaskRange, at keyedstate.Cursor, limit, maxBytes int) (keyedstate.Page, keyedstate.Cursor, bool, error)
-
 // scanPage fills one page, going from subtask to subtask.
-func scanPage(has func(subtask uint64) bool, scan pageReader, v coordinator.StateView, r *holdfastv1.ScanRequest, cur scanCursor, size int, out *holdfastv1.ScanResponse, nowMs int64) error {
+func scanPage(ctx context.Context, reader *query.Reader, r *holdfastv1.ScanRequest, cur scanCursor, size int, out *holdfastv1.ScanResponse) error {
+	v, nowMs := reader.Source, reader.Node.Now().UnixMilli()
 	left, cfg := maxPageBytes, raftstore.KeyedState(v.StateID, v.Descriptor, 0)
 	for i, st := range v.Subtasks {
-		if uint64(i) < cur.subtask || !has(st.ID) {
+		if uint64(i) < cur.subtask {
 			continue
 		}
 		if left <= 0 {
@@ -185,12 +126,14 @@ func scanPage(has func(subtask uint64) bool, scan pageReader, v coordinator.Stat
 		if uint64(i) == cur.subtask {
 			at = cur.at
 		}
-		page, next, done, err := scan(st, at, size-len(out.Entries), left)
+		rows, next, done, err := reader.Page(ctx, st, at, size-len(out.Entries), left)
 		if err != nil {
 			return err
 		}
-		appendPage(out, page, r.KeysOnly, &cfg, nowMs)
-		left -= len(page.Keys) + len(page.Values) + entryOverheadBytes*len(page.KeyLengths)
+		for _, row := range rows {
+			appendRow(out, row, r.KeysOnly, &cfg, nowMs)
+			left -= len(row.Key) + len(row.Value) + entryOverheadBytes
+		}
 		switch {
 		case !done:
 			out.NextPageToken = scanCursor{uint64(i), next}.token()
@@ -203,20 +146,15 @@ func scanPage(has func(subtask uint64) bool, scan pageReader, v coordinator.Stat
 	return nil
 }
 
-// appendPage adds the entries of a page that are not over.
-func appendPage(out *holdfastv1.ScanResponse, p keyedstate.Page, keysOnly bool, cfg *keyedstate.StateConfig, nowMs int64) {
-	keys, vals := p.Keys, p.Values
-	for i := range p.KeyLengths {
-		key, shown := byentry.Shown(keys[:p.KeyLengths[i]])
-		e := &holdfastv1.StateEntry{Key: key, Found: true}
-		value, visible := cfg.Visible(nil, vals[:p.ValueLengths[i]], nowMs)
-		if !keysOnly {
-			e.Value = value
-		}
-		keys, vals = keys[p.KeyLengths[i]:], vals[p.ValueLengths[i]:]
-		if visible && shown && (!keysOnly || !repeats(out.Entries, key)) {
-			out.Entries = append(out.Entries, e)
-		}
+// appendRow adds a stored row, unless it has expired.
+func appendRow(out *holdfastv1.ScanResponse, row *internalv1.StateRow, keysOnly bool, cfg *keyedstate.StateConfig, nowMs int64) {
+	key, shown := byentry.Shown(row.Key)
+	value, visible := cfg.Visible(nil, row.Value, nowMs)
+	if keysOnly {
+		value = nil
+	}
+	if visible && shown && (!keysOnly || !repeats(out.Entries, key)) {
+		out.Entries = append(out.Entries, &holdfastv1.StateEntry{Key: key, Found: true, Value: value})
 	}
 }
 

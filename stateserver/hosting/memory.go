@@ -20,9 +20,7 @@ func (m *States) Within(b *budget.Budget, cacheBytes int64) {
 func (m *States) account(sub *subject, st backend.State) *budget.Account {
 	inMemory, ok := st.(backend.InMemory)
 	if !ok {
-		if _, charged := m.caches.LoadOrStore(sub.view.Backend, true); !charged {
-			m.memory.Open("", budget.BackendCache).Set(m.cacheBytes) // it stays until the node stops
-		}
+		m.chargeCache(sub.view.Backend)
 		return nil
 	}
 	open := m.memory.Open
@@ -35,6 +33,13 @@ func (m *States) account(sub *subject, st backend.State) *budget.Account {
 		return account.Err()
 	})
 	return account
+}
+
+// chargeCache charges the cache of a backend to the node when the backend is first used.
+func (m *States) chargeCache(name string) {
+	if _, charged := m.caches.LoadOrStore(name, true); !charged {
+		m.memory.Open("", budget.BackendCache).Set(m.cacheBytes) // it stays until the node stops
+	}
 }
 
 // noMemory returns what suspends the job if err says that it does not fit, else nil.

@@ -2,19 +2,21 @@ package hosting
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
+
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
-
-// WholeBytes is the size of the largest list or map that tools can get as one value. Larger ones must be scanned.
-const WholeBytes = 2 << 20
 
 // NoStateNow returns the error for a read of state that no node holds at the moment.
 func NoStateNow() error {
@@ -22,84 +24,130 @@ func NoStateNow() error {
 		"no node has the working state of the subtask now: it waits for its operator, is being restored or has finished; try again, or read from a checkpoint"))
 }
 
-// Read reads from a state of this node, between two frames.
+// Read reads keys or a page of one subtask: from the log, from a working state of this node, or from the files of a checkpoint. Its errors
+// are gRPC statuses.
 func (m *States) Read(ctx context.Context, r *internalv1.ReadStateRequest) (out *internalv1.ReadStateResponse, err error) {
-	h := m.find(r.SubtaskId)
-	if h == nil {
+	if err := m.node.WaitApplied(ctx, r.LogIndex); err != nil {
 		return nil, NoStateNow()
 	}
-	var read error
-	if err := h.ask(ctx, func(st backend.State) {
-		if r.Page != nil {
-			out, read = readPage(st, r)
-		} else {
-			out, read = h.readKeys(r)
-		}
-	}); err != nil {
-		return nil, NoStateNow()
+	var v coordinator.SubtaskView
+	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { v, _ = c.Subtask(r.SubtaskId) })
+	if err := m.shares.wait(ctx, r, !v.OnHost || r.CheckpointId == 0); err != nil {
+		return nil, err
 	}
-	if read != nil {
-		return nil, failure.InvalidRequest("state", read.Error())
+	switch {
+	case !v.OnHost:
+		out, err = m.readLog(r)
+	case r.CheckpointId == 0:
+		out, err = m.readWorking(ctx, r)
+	default:
+		out, err = m.readCheckpoint(ctx, v, r)
 	}
+	if err != nil {
+		return nil, readStatus(r, err)
+	}
+	out.CheckpointId = r.CheckpointId
 	return out, nil
 }
 
-func readPage(st backend.State, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
-	at := keyedstate.Cursor{KeyGroup: r.Page.KeyGroup, AfterKey: r.Page.AfterKey != nil, Key: r.Page.AfterKey}
-	page, next, done, err := st.Scan(r.StateId, at, int(r.Page.Limit), int(r.Page.MaxBytes))
+// readLog reads the state of a job with the memory backend.
+func (m *States) readLog(r *internalv1.ReadStateRequest) (out *internalv1.ReadStateResponse, err error) {
+	now := m.expiryTime(r)
+	m.node.Read(func(c *coordinator.Machine, k *keyed.Store) {
+		defer m.shares.chargePause(r, time.Now())
+		st, space, unknown := k.Subtask(r.SubtaskId, r.CheckpointId)
+		switch {
+		case !c.Readable(r.SubtaskId, r.CheckpointId):
+			err = notReadable(r)
+		case unknown != nil: // its splits are not known yet
+			out = noRows(r)
+		default:
+			out, err = readStore(st, byentry.New(st, space), space, r, now)
+		}
+	})
+	return out, err
+}
+
+// readWorking reads from a working state, between two frames.
+func (m *States) readWorking(ctx context.Context, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
+	var out *internalv1.ReadStateResponse
+	var err error
+	h := m.find(r.SubtaskId)
+	if h == nil || h.ask(ctx, func(st backend.State) {
+		defer m.shares.chargePause(r, time.Now())
+		out, err = readStore(st, h.Entries, &h.space, r, m.expiryTime(r))
+	}) != nil {
+		return nil, NoStateNow()
+	}
+	return out, err
+}
+
+// readCheckpoint seeks in the files of a checkpoint if the backend can, and otherwise walks through them.
+func (m *States) readCheckpoint(ctx context.Context, v coordinator.SubtaskView, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
+	if m.backends == nil {
+		return nil, fmt.Errorf("this node has no state backend %q", v.Backend)
+	}
+	b, err := m.backends.Get(v.Backend)
 	if err != nil {
 		return nil, err
 	}
-	out := &internalv1.ReadStateResponse{NextKeyGroup: next.KeyGroup, Done: done}
-	if next.AfterKey {
-		out.NextAfterKey = append([]byte{}, next.Key...)
+	if viewer, ok := b.(backend.Viewer); ok {
+		m.chargeCache(v.Backend)
+		return m.readView(ctx, viewer, v.JobID, r)
 	}
-	keys, values := page.Keys, page.Values
-	for i, g := range page.KeyGroups {
-		k, v := page.KeyLengths[i], page.ValueLengths[i]
-		out.Rows = append(out.Rows, &internalv1.StateRow{KeyGroup: g, Key: keys[:k], Value: values[:v], Found: true})
-		keys, values = keys[k:], values[v:]
-	}
-	return out, nil
+	return m.walkCheckpoint(ctx, v, r)
 }
 
-// readKeys looks keys up; where sections name their key group, in all of them.
-func (h *State) readKeys(r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
-	out := &internalv1.ReadStateResponse{Done: true}
-	var lengths []uint32
-	var packed []byte
-	for _, k := range r.Keys {
-		lengths, packed = append(lengths, uint32(len(k))), append(packed, k...)
-		out.Rows = append(out.Rows, &internalv1.StateRow{Key: k})
-	}
-	groups := []int64{keyedstate.ByHash}
-	if h.space.CoPartitioned {
-		groups = nil
-		for g := h.space.Start; g < h.space.End; g++ {
-			groups = append(groups, int64(g))
+// storedFor returns the part of a checkpoint that a request reads.
+func (m *States) storedFor(ctx context.Context, jobID string, r *internalv1.ReadStateRequest) (storedState, error) {
+	var snap *coordinator.Snapshot
+	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
+		if c.Readable(r.SubtaskId, r.CheckpointId) {
+			snap, _ = c.SnapshotOf(jobID, r.CheckpointId)
 		}
+	})
+	if snap == nil {
+		return storedState{}, notReadable(r)
 	}
-	now := h.m.node.Now().UnixMilli()
-	for _, g := range groups {
-		vals := keyedstate.Values{NowMs: now}
-		if err := h.Entries.Get(r.StateId, g, lengths, packed, &vals, now); err != nil {
-			return nil, err
-		}
-		rest := vals.Values
-		for i, found := range vals.Found {
-			n := vals.ValueLengths[i]
-			switch found {
-			case 1:
-				out.Rows[i].Found, out.Rows[i].Value = true, rest[:n]
-			case byentry.Divided:
-				value, err := h.Entries.Whole(r.StateId, g, r.Keys[i], WholeBytes, now)
-				if err != nil {
-					return nil, fmt.Errorf("%w; use `holdfast state scan` to read it in parts", err)
-				}
-				out.Rows[i].Found, out.Rows[i].Value = len(value) > 0, value
-			}
-			rest = rest[n:]
-		}
+	s, err := m.stored(ctx, snap, r.SubtaskId)
+	if err == nil && len(s.handles) > 0 {
+		s.spec.Space, err = s.spec.Space.Normalize()
 	}
-	return out, nil
+	return s, err
+}
+
+// expiryTime returns the time by which a read hides expired values. At time 0 nothing has expired.
+func (m *States) expiryTime(r *internalv1.ReadStateRequest) int64 {
+	if r.WithExpired {
+		return 0
+	}
+	return m.node.Now().UnixMilli()
+}
+
+func notReadable(r *internalv1.ReadStateRequest) error {
+	if r.CheckpointId == 0 {
+		return NoStateNow()
+	}
+	return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND, fmt.Sprintf("checkpoint %d is not retained", r.CheckpointId)))
+}
+
+// refusedRead reports whether an error is the fault of the request, so that the state is intact.
+func refusedRead(err error) bool { return keyedstate.Refusal(err) || errors.Is(err, ErrAnswerTooLarge) }
+
+func readStatus(r *internalv1.ReadStateRequest, err error) error {
+	if _, ok := err.(interface{ GRPCStatus() *status.Status }); ok { //nolint:errorlint // a wrapped status is that of a failed download
+		return err
+	}
+	reason := holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE
+	switch {
+	case refusedRead(err) && r.Page != nil:
+		return failure.InvalidRequest("page_token", err.Error())
+	case refusedRead(err):
+		return failure.InvalidRequest("keys", err.Error())
+	case r.CheckpointId == 0:
+		return failure.InvalidRequest("state", err.Error())
+	case lost(err):
+		reason = holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED
+	}
+	return failure.Status(coordinator.Failure(reason, fmt.Sprintf("checkpoint %d cannot be read: %s", r.CheckpointId, err)))
 }

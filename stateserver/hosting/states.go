@@ -59,6 +59,9 @@ type States struct {
 	cacheBytes int64
 	caches     sync.Map
 
+	views  views
+	shares *queryShares
+
 	mu        sync.Mutex
 	bySubtask map[uint64]*slot
 }
@@ -73,6 +76,7 @@ type slot struct {
 func New(node Node, incarnation string, backends *backend.Set, directories *jobfiles.Directories, disk *diskspace.Guard, log *slog.Logger) *States {
 	return &States{
 		node: node, log: log, backends: backends, directories: directories, disk: disk, incarnation: incarnation, bySubtask: map[uint64]*slot{},
+		shares: newShares(),
 	}
 }
 
@@ -235,6 +239,7 @@ func (m *States) Sweep(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		m.views.trim(m.keepsView)
 		for _, h := range m.all() {
 			if !m.keeps(h) {
 				m.log.Info("the state of a subtask is dropped", "job", h.jobID, "subtask", h.subtask)
@@ -295,6 +300,7 @@ func (m *States) find(subtask uint64) *State {
 
 // CloseAll ends every state and the backends. Nothing is opened after it.
 func (m *States) CloseAll() {
+	m.views.closeAll()
 	m.mu.Lock()
 	slots := m.bySubtask
 	m.bySubtask = map[uint64]*slot{}

@@ -30,6 +30,7 @@ http:
 
     - {selector: holdfast.v1.StateService.Scan, get: "/api/v1/jobs/{state.job}/operators/{state.operator_uid}/states/{state.state_name}"}
     - {selector: holdfast.v1.StateService.Get, post: "/api/v1/jobs/{state.job}/operators/{state.operator_uid}/states/{state.state_name}/get", body: "*"}
+    - {selector: holdfast.v1.StateService.Query, get: "/api/v1/jobs/{job}/operators/{operator_uid}/states/{state_name}/query"}
     - {selector: holdfast.v1.StateService.DescribeSnapshot, get: "/api/v1/snapshots"}
     - {selector: holdfast.v1.StateService.WriteSnapshot, post: "/api/v1/snapshots", body: "*"}
     - {selector: holdfast.v1.StateService.ReadSnapshot, post: "/api/v1/snapshots/read", body: "*"}

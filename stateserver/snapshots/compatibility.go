@@ -42,7 +42,7 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 			e = jobspec.CheckKeyType(keyTypeOf(o), spec.Operators[i])
 		}
 		if e == nil && restored {
-			e = checkKeyGroups(o.Operator, spec.Operators[i], r.byPartition(uid), chainByPartition(spec.Operators, heads, uid), cluster)
+			e = checkKeyGroups(o.Operator, spec.Operators[i], r.ByPartition(uid), chainByPartition(spec.Operators, heads, uid), cluster)
 		}
 		if e != nil {
 			return e
@@ -159,7 +159,7 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 // HashedOperators returns the operators of the snapshot, except those whose max parallelism there is the number of a source's partitions.
 func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
 	for _, o := range r.snap.Metadata.Operators {
-		if len(o.Operator.GetStates()) == 0 || !r.byPartition(o.Operator.GetUid()) {
+		if len(o.Operator.GetStates()) == 0 || !r.ByPartition(o.Operator.GetUid()) {
 			operators = append(operators, o.Operator)
 		}
 	}
@@ -172,7 +172,7 @@ func (r *Reader) Partitions(spec *holdfastv1.JobSpec, source string) (n uint32) 
 	heads := coordinator.ChainHeads(spec.Operators)
 	for _, o := range spec.Operators {
 		old := r.Operator(o.Uid)
-		if old == nil || heads[o.Uid] != source || !hasState(old) || !r.byPartition(o.Uid) || !chainByPartition(spec.Operators, heads, o.Uid) {
+		if old == nil || heads[o.Uid] != source || !hasState(old) || !r.ByPartition(o.Uid) || !chainByPartition(spec.Operators, heads, o.Uid) {
 			continue
 		}
 		for _, s := range old.Subtasks {

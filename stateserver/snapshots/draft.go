@@ -286,7 +286,7 @@ func (d *Draft) addKeyed(o *draftOperator, place int, e *holdfastv1.StateEntry) 
 
 // byPartition reports whether the key groups of an operator are the partitions of its source.
 func (d *Draft) byPartition(o *draftOperator) bool {
-	return o.base != nil && d.cfg.Base.byPartition(o.Operator.Uid)
+	return o.base != nil && d.cfg.Base.ByPartition(o.Operator.Uid)
 }
 
 // Write writes the savepoint and returns its directory. After an error it deletes what it has written, as far as the storage allows.

@@ -58,7 +58,8 @@ func chainByPartition(operators []*holdfastv1.Operator, heads map[string]string,
 	return slices.ContainsFunc(operators, func(o *holdfastv1.Operator) bool { return heads[o.GetUid()] == heads[uid] && coPartitioned(o) })
 }
 
-func (r *Reader) byPartition(uid string) bool {
+// ByPartition reports whether the key groups of an operator are the partitions of its source.
+func (r *Reader) ByPartition(uid string) bool {
 	return slices.ContainsFunc(r.snap.Metadata.Operators, func(o *holdfastv1.OperatorSnapshot) bool {
 		return r.heads[o.Operator.GetUid()] == r.heads[uid] && coPartitioned(o.Operator)
 	})

@@ -20,7 +20,7 @@ var ErrKeySpread = errors.New("the snapshot has two values of one key")
 func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedstate.SpaceConfig, scratch string) (backend.Entries, error) {
 	moved := map[uint32]bool{}
 	for _, w := range wanted {
-		if !space.CoPartitioned && r.byPartition(w.OperatorUID) {
+		if !space.CoPartitioned && r.ByPartition(w.OperatorUID) {
 			moved[w.Number] = true
 		}
 	}

@@ -30,6 +30,7 @@ def generate() -> dict[str, str]:
     """The files of _proto by their names, without __init__.py."""
     with tempfile.TemporaryDirectory() as directory:
         paths = [f"--proto_path={CLIENT.parent.parent / 'proto'}", f"--proto_path={CLIENT / 'proto'}"]
+        paths.append(f"--proto_path={pathlib.Path(protoc.__file__).parent / '_proto'}")  # Google's well-known types
         if protoc.main(["protoc", *paths, f"--python_out={directory}", f"--pyi_out={directory}", *PROTOS]):
             sys.exit("protoc failed")
         return {file.name: change(file.read_text()) for file in sorted(pathlib.Path(directory).rglob("*.py*"))}

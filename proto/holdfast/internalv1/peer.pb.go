@@ -1783,7 +1783,17 @@ type ReadStateRequest struct {
 	KeyGroup *uint32  `protobuf:"varint,3,opt,name=key_group,json=keyGroup,proto3,oneof" json:"key_group,omitempty"`
 	Keys     [][]byte `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
 	// A page from here on, instead of keys.
-	Page          *StatePage `protobuf:"bytes,5,opt,name=page,proto3" json:"page,omitempty"`
+	Page *StatePage `protobuf:"bytes,5,opt,name=page,proto3" json:"page,omitempty"`
+	// A completed checkpoint of the subtask's job; 0: the working state.
+	CheckpointId uint64 `protobuf:"varint,6,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	// The node first applies the log up to this index.
+	LogIndex uint64 `protobuf:"varint,7,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// With keys: the answer may leave out all other entries of their maps.
+	MapKey []byte `protobuf:"bytes,8,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
+	// With keys: expired values are returned too.
+	WithExpired bool `protobuf:"varint,9,opt,name=with_expired,json=withExpired,proto3" json:"with_expired,omitempty"`
+	// The read is for a query, and so keeps within the share that queries have of the node.
+	Query         bool `protobuf:"varint,10,opt,name=query,proto3" json:"query,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1851,6 +1861,41 @@ func (x *ReadStateRequest) GetPage() *StatePage {
 		return x.Page
 	}
 	return nil
+}
+
+func (x *ReadStateRequest) GetCheckpointId() uint64 {
+	if x != nil {
+		return x.CheckpointId
+	}
+	return 0
+}
+
+func (x *ReadStateRequest) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+func (x *ReadStateRequest) GetMapKey() []byte {
+	if x != nil {
+		return x.MapKey
+	}
+	return nil
+}
+
+func (x *ReadStateRequest) GetWithExpired() bool {
+	if x != nil {
+		return x.WithExpired
+	}
+	return false
+}
+
+func (x *ReadStateRequest) GetQuery() bool {
+	if x != nil {
+		return x.Query
+	}
+	return false
 }
 
 type StatePage struct {
@@ -1927,9 +1972,11 @@ type ReadStateResponse struct {
 	// For keys: as a reader sees them. For a page: as they are stored.
 	Rows []*StateRow `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
 	// Of a page: where the next one begins.
-	NextKeyGroup  uint32 `protobuf:"varint,2,opt,name=next_key_group,json=nextKeyGroup,proto3" json:"next_key_group,omitempty"`
-	NextAfterKey  []byte `protobuf:"bytes,3,opt,name=next_after_key,json=nextAfterKey,proto3,oneof" json:"next_after_key,omitempty"`
-	Done          bool   `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`
+	NextKeyGroup uint32 `protobuf:"varint,2,opt,name=next_key_group,json=nextKeyGroup,proto3" json:"next_key_group,omitempty"`
+	NextAfterKey []byte `protobuf:"bytes,3,opt,name=next_after_key,json=nextAfterKey,proto3,oneof" json:"next_after_key,omitempty"`
+	Done         bool   `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`
+	// The checkpoint that was read. An older node reads the working state whatever the request says, and leaves this 0.
+	CheckpointId  uint64 `protobuf:"varint,5,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1990,6 +2037,13 @@ func (x *ReadStateResponse) GetDone() bool {
 		return x.Done
 	}
 	return false
+}
+
+func (x *ReadStateResponse) GetCheckpointId() uint64 {
+	if x != nil {
+		return x.CheckpointId
+	}
+	return 0
 }
 
 type StateRow struct {
@@ -2721,28 +2775,37 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"A\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06member\x18\x02 \x01(\bR\x06member\"\xc5\x01\n" +
+	"\x06member\x18\x02 \x01(\bR\x06member\"\xea\x02\n" +
 	"\x10ReadStateRequest\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12\x19\n" +
 	"\bstate_id\x18\x02 \x01(\rR\astateId\x12 \n" +
 	"\tkey_group\x18\x03 \x01(\rH\x00R\bkeyGroup\x88\x01\x01\x12\x12\n" +
 	"\x04keys\x18\x04 \x03(\fR\x04keys\x123\n" +
-	"\x04page\x18\x05 \x01(\v2\x1f.holdfast.internal.v1.StatePageR\x04pageB\f\n" +
+	"\x04page\x18\x05 \x01(\v2\x1f.holdfast.internal.v1.StatePageR\x04page\x12#\n" +
+	"\rcheckpoint_id\x18\x06 \x01(\x04R\fcheckpointId\x12\x1b\n" +
+	"\tlog_index\x18\a \x01(\x04R\blogIndex\x12\x1c\n" +
+	"\amap_key\x18\b \x01(\fH\x01R\x06mapKey\x88\x01\x01\x12!\n" +
+	"\fwith_expired\x18\t \x01(\bR\vwithExpired\x12\x14\n" +
+	"\x05query\x18\n" +
+	" \x01(\bR\x05queryB\f\n" +
 	"\n" +
-	"_key_group\"\x8b\x01\n" +
+	"_key_groupB\n" +
+	"\n" +
+	"\b_map_key\"\x8b\x01\n" +
 	"\tStatePage\x12\x1b\n" +
 	"\tkey_group\x18\x01 \x01(\rR\bkeyGroup\x12 \n" +
 	"\tafter_key\x18\x02 \x01(\fH\x00R\bafterKey\x88\x01\x01\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x1b\n" +
 	"\tmax_bytes\x18\x04 \x01(\rR\bmaxBytesB\f\n" +
 	"\n" +
-	"_after_key\"\xbf\x01\n" +
+	"_after_key\"\xe4\x01\n" +
 	"\x11ReadStateResponse\x122\n" +
 	"\x04rows\x18\x01 \x03(\v2\x1e.holdfast.internal.v1.StateRowR\x04rows\x12$\n" +
 	"\x0enext_key_group\x18\x02 \x01(\rR\fnextKeyGroup\x12)\n" +
 	"\x0enext_after_key\x18\x03 \x01(\fH\x00R\fnextAfterKey\x88\x01\x01\x12\x12\n" +
-	"\x04done\x18\x04 \x01(\bR\x04doneB\x11\n" +
+	"\x04done\x18\x04 \x01(\bR\x04done\x12#\n" +
+	"\rcheckpoint_id\x18\x05 \x01(\x04R\fcheckpointIdB\x11\n" +
 	"\x0f_next_after_key\"e\n" +
 	"\bStateRow\x12\x1b\n" +
 	"\tkey_group\x18\x01 \x01(\rR\bkeyGroup\x12\x10\n" +

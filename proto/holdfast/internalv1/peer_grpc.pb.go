@@ -52,7 +52,7 @@ type PeerServiceClient interface {
 	// index up to which everything is applied, and whether a node is a member.
 	ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error)
 	// ReadState reads the working state of a subtask whose backend is on its host,
-	// from that host: keys, or a page in their order.
+	// from that host: keys, or a page in their order. Any node can read a checkpoint.
 	ReadState(ctx context.Context, in *ReadStateRequest, opts ...grpc.CallOption) (*ReadStateResponse, error)
 	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
 	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
@@ -245,7 +245,7 @@ type PeerServiceServer interface {
 	// index up to which everything is applied, and whether a node is a member.
 	ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error)
 	// ReadState reads the working state of a subtask whose backend is on its host,
-	// from that host: keys, or a page in their order.
+	// from that host: keys, or a page in their order. Any node can read a checkpoint.
 	ReadState(context.Context, *ReadStateRequest) (*ReadStateResponse, error)
 	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
 	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)

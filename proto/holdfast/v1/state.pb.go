@@ -9,6 +9,7 @@ package holdfastv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	structpb "google.golang.org/protobuf/types/known/structpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -507,6 +508,246 @@ func (x *ScanResponse) GetOperatorState() *OperatorStateDescriptor {
 	return nil
 }
 
+type QueryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the job.
+	Job         string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	StateName   string `protobuf:"bytes,3,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
+	// At most 10,000 keys, such as 7 or apple; bytes are hexadecimal digits. Without keys the answer is a page.
+	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	// string, int64, float64, bool, json or bytes. The default is the job's type, or string if that is unknown.
+	KeyType string `protobuf:"bytes,5,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
+	// Of a map: only the value of this entry is returned.
+	MapKey *string `protobuf:"bytes,6,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
+	// Read the working state instead of the newest completed checkpoint.
+	Live bool `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`
+	// The most entries of a page; 0 means 1,000, and the limit is 10,000.
+	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// From the previous page; empty for the first.
+	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryRequest) Reset() {
+	*x = QueryRequest{}
+	mi := &file_holdfast_v1_state_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryRequest) ProtoMessage() {}
+
+func (x *QueryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_state_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryRequest.ProtoReflect.Descriptor instead.
+func (*QueryRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *QueryRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetStateName() string {
+	if x != nil {
+		return x.StateName
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *QueryRequest) GetKeyType() string {
+	if x != nil {
+		return x.KeyType
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetMapKey() string {
+	if x != nil && x.MapKey != nil {
+		return *x.MapKey
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetLive() bool {
+	if x != nil {
+		return x.Live
+	}
+	return false
+}
+
+func (x *QueryRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *QueryRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type QueryResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One for each requested key, in order, or those of a page.
+	Entries []*QueryEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	// The checkpoint that was read; 0 for live state, and for a job that started empty and has no checkpoint yet.
+	CheckpointId uint64 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryResponse) Reset() {
+	*x = QueryResponse{}
+	mi := &file_holdfast_v1_state_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryResponse) ProtoMessage() {}
+
+func (x *QueryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_state_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryResponse.ProtoReflect.Descriptor instead.
+func (*QueryResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *QueryResponse) GetEntries() []*QueryEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *QueryResponse) GetCheckpointId() uint64 {
+	if x != nil {
+		return x.CheckpointId
+	}
+	return 0
+}
+
+func (x *QueryResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+type QueryEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in a request.
+	Key   string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Found bool   `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`
+	// A list is an array and a map an object. Bytes are hexadecimal digits, and integers beyond 2^53 are strings.
+	Value         *structpb.Value `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryEntry) Reset() {
+	*x = QueryEntry{}
+	mi := &file_holdfast_v1_state_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryEntry) ProtoMessage() {}
+
+func (x *QueryEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_state_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryEntry.ProtoReflect.Descriptor instead.
+func (*QueryEntry) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *QueryEntry) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *QueryEntry) GetFound() bool {
+	if x != nil {
+		return x.Found
+	}
+	return false
+}
+
+func (x *QueryEntry) GetValue() *structpb.Value {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
 type DescribeSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The directory of _metadata: chk-N of a job, or that of a savepoint.
@@ -517,7 +758,7 @@ type DescribeSnapshotRequest struct {
 
 func (x *DescribeSnapshotRequest) Reset() {
 	*x = DescribeSnapshotRequest{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[6]
+	mi := &file_holdfast_v1_state_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -529,7 +770,7 @@ func (x *DescribeSnapshotRequest) String() string {
 func (*DescribeSnapshotRequest) ProtoMessage() {}
 
 func (x *DescribeSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[6]
+	mi := &file_holdfast_v1_state_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -542,7 +783,7 @@ func (x *DescribeSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*DescribeSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DescribeSnapshotRequest) GetPath() string {
@@ -561,7 +802,7 @@ type DescribeSnapshotResponse struct {
 
 func (x *DescribeSnapshotResponse) Reset() {
 	*x = DescribeSnapshotResponse{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[7]
+	mi := &file_holdfast_v1_state_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -573,7 +814,7 @@ func (x *DescribeSnapshotResponse) String() string {
 func (*DescribeSnapshotResponse) ProtoMessage() {}
 
 func (x *DescribeSnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[7]
+	mi := &file_holdfast_v1_state_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -586,7 +827,7 @@ func (x *DescribeSnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeSnapshotResponse.ProtoReflect.Descriptor instead.
 func (*DescribeSnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DescribeSnapshotResponse) GetSnapshot() *SnapshotDescription {
@@ -624,7 +865,7 @@ type SnapshotDescription struct {
 
 func (x *SnapshotDescription) Reset() {
 	*x = SnapshotDescription{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[8]
+	mi := &file_holdfast_v1_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +877,7 @@ func (x *SnapshotDescription) String() string {
 func (*SnapshotDescription) ProtoMessage() {}
 
 func (x *SnapshotDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[8]
+	mi := &file_holdfast_v1_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +890,7 @@ func (x *SnapshotDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotDescription.ProtoReflect.Descriptor instead.
 func (*SnapshotDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SnapshotDescription) GetPath() string {
@@ -753,7 +994,7 @@ type SnapshotOperatorDescription struct {
 
 func (x *SnapshotOperatorDescription) Reset() {
 	*x = SnapshotOperatorDescription{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[9]
+	mi := &file_holdfast_v1_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -765,7 +1006,7 @@ func (x *SnapshotOperatorDescription) String() string {
 func (*SnapshotOperatorDescription) ProtoMessage() {}
 
 func (x *SnapshotOperatorDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[9]
+	mi := &file_holdfast_v1_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -778,7 +1019,7 @@ func (x *SnapshotOperatorDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotOperatorDescription.ProtoReflect.Descriptor instead.
 func (*SnapshotOperatorDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SnapshotOperatorDescription) GetOperator() *Operator {
@@ -835,7 +1076,7 @@ type SnapshotSubtaskDescription struct {
 
 func (x *SnapshotSubtaskDescription) Reset() {
 	*x = SnapshotSubtaskDescription{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[10]
+	mi := &file_holdfast_v1_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +1088,7 @@ func (x *SnapshotSubtaskDescription) String() string {
 func (*SnapshotSubtaskDescription) ProtoMessage() {}
 
 func (x *SnapshotSubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[10]
+	mi := &file_holdfast_v1_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +1101,7 @@ func (x *SnapshotSubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SnapshotSubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SnapshotSubtaskDescription) GetIndex() uint32 {
@@ -932,7 +1173,7 @@ type SnapshotStateDescription struct {
 
 func (x *SnapshotStateDescription) Reset() {
 	*x = SnapshotStateDescription{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[11]
+	mi := &file_holdfast_v1_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -944,7 +1185,7 @@ func (x *SnapshotStateDescription) String() string {
 func (*SnapshotStateDescription) ProtoMessage() {}
 
 func (x *SnapshotStateDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[11]
+	mi := &file_holdfast_v1_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -957,7 +1198,7 @@ func (x *SnapshotStateDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotStateDescription.ProtoReflect.Descriptor instead.
 func (*SnapshotStateDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SnapshotStateDescription) GetState() *StateDescriptor {
@@ -994,7 +1235,7 @@ type SnapshotOperatorStateDescription struct {
 
 func (x *SnapshotOperatorStateDescription) Reset() {
 	*x = SnapshotOperatorStateDescription{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[12]
+	mi := &file_holdfast_v1_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1247,7 @@ func (x *SnapshotOperatorStateDescription) String() string {
 func (*SnapshotOperatorStateDescription) ProtoMessage() {}
 
 func (x *SnapshotOperatorStateDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[12]
+	mi := &file_holdfast_v1_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1260,7 @@ func (x *SnapshotOperatorStateDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotOperatorStateDescription.ProtoReflect.Descriptor instead.
 func (*SnapshotOperatorStateDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SnapshotOperatorStateDescription) GetState() *OperatorStateDescriptor {
@@ -1066,7 +1307,7 @@ type ReadSnapshotRequest struct {
 
 func (x *ReadSnapshotRequest) Reset() {
 	*x = ReadSnapshotRequest{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[13]
+	mi := &file_holdfast_v1_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1078,7 +1319,7 @@ func (x *ReadSnapshotRequest) String() string {
 func (*ReadSnapshotRequest) ProtoMessage() {}
 
 func (x *ReadSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[13]
+	mi := &file_holdfast_v1_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1091,7 +1332,7 @@ func (x *ReadSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*ReadSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReadSnapshotRequest) GetPath() string {
@@ -1165,7 +1406,7 @@ type ReadSnapshotResponse struct {
 
 func (x *ReadSnapshotResponse) Reset() {
 	*x = ReadSnapshotResponse{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[14]
+	mi := &file_holdfast_v1_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1177,7 +1418,7 @@ func (x *ReadSnapshotResponse) String() string {
 func (*ReadSnapshotResponse) ProtoMessage() {}
 
 func (x *ReadSnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[14]
+	mi := &file_holdfast_v1_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1190,7 +1431,7 @@ func (x *ReadSnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadSnapshotResponse.ProtoReflect.Descriptor instead.
 func (*ReadSnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadSnapshotResponse) GetStateDescriptor() *StateDescriptor {
@@ -1224,7 +1465,7 @@ type VerifySnapshotRequest struct {
 
 func (x *VerifySnapshotRequest) Reset() {
 	*x = VerifySnapshotRequest{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[15]
+	mi := &file_holdfast_v1_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1236,7 +1477,7 @@ func (x *VerifySnapshotRequest) String() string {
 func (*VerifySnapshotRequest) ProtoMessage() {}
 
 func (x *VerifySnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[15]
+	mi := &file_holdfast_v1_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1249,7 +1490,7 @@ func (x *VerifySnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySnapshotRequest.ProtoReflect.Descriptor instead.
 func (*VerifySnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *VerifySnapshotRequest) GetPath() string {
@@ -1272,7 +1513,7 @@ type VerifySnapshotResponse struct {
 
 func (x *VerifySnapshotResponse) Reset() {
 	*x = VerifySnapshotResponse{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[16]
+	mi := &file_holdfast_v1_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1284,7 +1525,7 @@ func (x *VerifySnapshotResponse) String() string {
 func (*VerifySnapshotResponse) ProtoMessage() {}
 
 func (x *VerifySnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[16]
+	mi := &file_holdfast_v1_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1297,7 +1538,7 @@ func (x *VerifySnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySnapshotResponse.ProtoReflect.Descriptor instead.
 func (*VerifySnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *VerifySnapshotResponse) GetFinding() isVerifySnapshotResponse_Finding {
@@ -1358,7 +1599,7 @@ type SnapshotProblem struct {
 
 func (x *SnapshotProblem) Reset() {
 	*x = SnapshotProblem{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[17]
+	mi := &file_holdfast_v1_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1370,7 +1611,7 @@ func (x *SnapshotProblem) String() string {
 func (*SnapshotProblem) ProtoMessage() {}
 
 func (x *SnapshotProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[17]
+	mi := &file_holdfast_v1_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1383,7 +1624,7 @@ func (x *SnapshotProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProblem.ProtoReflect.Descriptor instead.
 func (*SnapshotProblem) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SnapshotProblem) GetPath() string {
@@ -1433,7 +1674,7 @@ type SnapshotVerified struct {
 
 func (x *SnapshotVerified) Reset() {
 	*x = SnapshotVerified{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[18]
+	mi := &file_holdfast_v1_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1445,7 +1686,7 @@ func (x *SnapshotVerified) String() string {
 func (*SnapshotVerified) ProtoMessage() {}
 
 func (x *SnapshotVerified) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[18]
+	mi := &file_holdfast_v1_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1458,7 +1699,7 @@ func (x *SnapshotVerified) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotVerified.ProtoReflect.Descriptor instead.
 func (*SnapshotVerified) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SnapshotVerified) GetFiles() uint64 {
@@ -1498,7 +1739,7 @@ type WriteSnapshotRequest struct {
 
 func (x *WriteSnapshotRequest) Reset() {
 	*x = WriteSnapshotRequest{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[19]
+	mi := &file_holdfast_v1_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1510,7 +1751,7 @@ func (x *WriteSnapshotRequest) String() string {
 func (*WriteSnapshotRequest) ProtoMessage() {}
 
 func (x *WriteSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[19]
+	mi := &file_holdfast_v1_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1523,7 +1764,7 @@ func (x *WriteSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*WriteSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WriteSnapshotRequest) GetPart() isWriteSnapshotRequest_Part {
@@ -1597,7 +1838,7 @@ type BeginSnapshot struct {
 
 func (x *BeginSnapshot) Reset() {
 	*x = BeginSnapshot{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[20]
+	mi := &file_holdfast_v1_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1850,7 @@ func (x *BeginSnapshot) String() string {
 func (*BeginSnapshot) ProtoMessage() {}
 
 func (x *BeginSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[20]
+	mi := &file_holdfast_v1_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1863,7 @@ func (x *BeginSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginSnapshot.ProtoReflect.Descriptor instead.
 func (*BeginSnapshot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BeginSnapshot) GetDirectory() string {
@@ -1673,7 +1914,7 @@ type OperatorChange struct {
 
 func (x *OperatorChange) Reset() {
 	*x = OperatorChange{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[21]
+	mi := &file_holdfast_v1_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1685,7 +1926,7 @@ func (x *OperatorChange) String() string {
 func (*OperatorChange) ProtoMessage() {}
 
 func (x *OperatorChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[21]
+	mi := &file_holdfast_v1_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1698,7 +1939,7 @@ func (x *OperatorChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorChange.ProtoReflect.Descriptor instead.
 func (*OperatorChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OperatorChange) GetOperatorUid() string {
@@ -1774,7 +2015,7 @@ type EntriesOfState struct {
 
 func (x *EntriesOfState) Reset() {
 	*x = EntriesOfState{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[22]
+	mi := &file_holdfast_v1_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +2027,7 @@ func (x *EntriesOfState) String() string {
 func (*EntriesOfState) ProtoMessage() {}
 
 func (x *EntriesOfState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[22]
+	mi := &file_holdfast_v1_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +2040,7 @@ func (x *EntriesOfState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesOfState.ProtoReflect.Descriptor instead.
 func (*EntriesOfState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *EntriesOfState) GetOperatorUid() string {
@@ -1833,7 +2074,7 @@ type WriteSnapshotResponse struct {
 
 func (x *WriteSnapshotResponse) Reset() {
 	*x = WriteSnapshotResponse{}
-	mi := &file_holdfast_v1_state_proto_msgTypes[23]
+	mi := &file_holdfast_v1_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +2086,7 @@ func (x *WriteSnapshotResponse) String() string {
 func (*WriteSnapshotResponse) ProtoMessage() {}
 
 func (x *WriteSnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_state_proto_msgTypes[23]
+	mi := &file_holdfast_v1_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +2099,7 @@ func (x *WriteSnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSnapshotResponse.ProtoReflect.Descriptor instead.
 func (*WriteSnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WriteSnapshotResponse) GetPath() string {
@@ -1872,7 +2113,7 @@ var File_holdfast_v1_state_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_state_proto_rawDesc = "" +
 	"\n" +
-	"\x17holdfast/v1/state.proto\x12\vholdfast.v1\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\"\x88\x01\n" +
+	"\x17holdfast/v1/state.proto\x12\vholdfast.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\"\x88\x01\n" +
 	"\rStateSelector\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x1d\n" +
@@ -1906,7 +2147,30 @@ const file_holdfast_v1_state_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\fR\rnextPageToken\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x12G\n" +
 	"\x10state_descriptor\x18\x04 \x01(\v2\x1c.holdfast.v1.StateDescriptorR\x0fstateDescriptor\x12K\n" +
-	"\x0eoperator_state\x18\x05 \x01(\v2$.holdfast.v1.OperatorStateDescriptorR\roperatorState\"-\n" +
+	"\x0eoperator_state\x18\x05 \x01(\v2$.holdfast.v1.OperatorStateDescriptorR\roperatorState\"\x8b\x02\n" +
+	"\fQueryRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
+	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x1d\n" +
+	"\n" +
+	"state_name\x18\x03 \x01(\tR\tstateName\x12\x12\n" +
+	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x19\n" +
+	"\bkey_type\x18\x05 \x01(\tR\akeyType\x12\x1c\n" +
+	"\amap_key\x18\x06 \x01(\tH\x00R\x06mapKey\x88\x01\x01\x12\x12\n" +
+	"\x04live\x18\a \x01(\bR\x04live\x12\x1b\n" +
+	"\tpage_size\x18\b \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\t \x01(\tR\tpageTokenB\n" +
+	"\n" +
+	"\b_map_key\"\x8f\x01\n" +
+	"\rQueryResponse\x121\n" +
+	"\aentries\x18\x01 \x03(\v2\x17.holdfast.v1.QueryEntryR\aentries\x12#\n" +
+	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12&\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"b\n" +
+	"\n" +
+	"QueryEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05found\x18\x02 \x01(\bR\x05found\x12,\n" +
+	"\x05value\x18\x03 \x01(\v2\x16.google.protobuf.ValueR\x05value\"-\n" +
 	"\x17DescribeSnapshotRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"X\n" +
 	"\x18DescribeSnapshotResponse\x12<\n" +
@@ -2017,10 +2281,11 @@ const file_holdfast_v1_state_proto_rawDesc = "" +
 	"\x18SNAPSHOT_FAULT_TRUNCATED\x10\x02\x12\x1b\n" +
 	"\x17SNAPSHOT_FAULT_TOO_LONG\x10\x03\x12\x1a\n" +
 	"\x16SNAPSHOT_FAULT_FLIPPED\x10\x04\x12\x1a\n" +
-	"\x16SNAPSHOT_FAULT_FOREIGN\x10\x052\xf4\x03\n" +
+	"\x16SNAPSHOT_FAULT_FOREIGN\x10\x052\xb4\x04\n" +
 	"\fStateService\x128\n" +
 	"\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12;\n" +
-	"\x04Scan\x12\x18.holdfast.v1.ScanRequest\x1a\x19.holdfast.v1.ScanResponse\x12_\n" +
+	"\x04Scan\x12\x18.holdfast.v1.ScanRequest\x1a\x19.holdfast.v1.ScanResponse\x12>\n" +
+	"\x05Query\x12\x19.holdfast.v1.QueryRequest\x1a\x1a.holdfast.v1.QueryResponse\x12_\n" +
 	"\x10DescribeSnapshot\x12$.holdfast.v1.DescribeSnapshotRequest\x1a%.holdfast.v1.DescribeSnapshotResponse\x12U\n" +
 	"\fReadSnapshot\x12 .holdfast.v1.ReadSnapshotRequest\x1a!.holdfast.v1.ReadSnapshotResponse0\x01\x12[\n" +
 	"\x0eVerifySnapshot\x12\".holdfast.v1.VerifySnapshotRequest\x1a#.holdfast.v1.VerifySnapshotResponse0\x01\x12X\n" +
@@ -2039,7 +2304,7 @@ func file_holdfast_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_holdfast_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_holdfast_v1_state_proto_goTypes = []any{
 	(SnapshotFault)(0),                       // 0: holdfast.v1.SnapshotFault
 	(*StateSelector)(nil),                    // 1: holdfast.v1.StateSelector
@@ -2048,83 +2313,91 @@ var file_holdfast_v1_state_proto_goTypes = []any{
 	(*StateEntry)(nil),                       // 4: holdfast.v1.StateEntry
 	(*ScanRequest)(nil),                      // 5: holdfast.v1.ScanRequest
 	(*ScanResponse)(nil),                     // 6: holdfast.v1.ScanResponse
-	(*DescribeSnapshotRequest)(nil),          // 7: holdfast.v1.DescribeSnapshotRequest
-	(*DescribeSnapshotResponse)(nil),         // 8: holdfast.v1.DescribeSnapshotResponse
-	(*SnapshotDescription)(nil),              // 9: holdfast.v1.SnapshotDescription
-	(*SnapshotOperatorDescription)(nil),      // 10: holdfast.v1.SnapshotOperatorDescription
-	(*SnapshotSubtaskDescription)(nil),       // 11: holdfast.v1.SnapshotSubtaskDescription
-	(*SnapshotStateDescription)(nil),         // 12: holdfast.v1.SnapshotStateDescription
-	(*SnapshotOperatorStateDescription)(nil), // 13: holdfast.v1.SnapshotOperatorStateDescription
-	(*ReadSnapshotRequest)(nil),              // 14: holdfast.v1.ReadSnapshotRequest
-	(*ReadSnapshotResponse)(nil),             // 15: holdfast.v1.ReadSnapshotResponse
-	(*VerifySnapshotRequest)(nil),            // 16: holdfast.v1.VerifySnapshotRequest
-	(*VerifySnapshotResponse)(nil),           // 17: holdfast.v1.VerifySnapshotResponse
-	(*SnapshotProblem)(nil),                  // 18: holdfast.v1.SnapshotProblem
-	(*SnapshotVerified)(nil),                 // 19: holdfast.v1.SnapshotVerified
-	(*WriteSnapshotRequest)(nil),             // 20: holdfast.v1.WriteSnapshotRequest
-	(*BeginSnapshot)(nil),                    // 21: holdfast.v1.BeginSnapshot
-	(*OperatorChange)(nil),                   // 22: holdfast.v1.OperatorChange
-	(*EntriesOfState)(nil),                   // 23: holdfast.v1.EntriesOfState
-	(*WriteSnapshotResponse)(nil),            // 24: holdfast.v1.WriteSnapshotResponse
-	(*StateDescriptor)(nil),                  // 25: holdfast.v1.StateDescriptor
-	(*OperatorStateDescriptor)(nil),          // 26: holdfast.v1.OperatorStateDescriptor
-	(SnapshotKind)(0),                        // 27: holdfast.v1.SnapshotKind
-	(*SinkDescription)(nil),                  // 28: holdfast.v1.SinkDescription
-	(*Operator)(nil),                         // 29: holdfast.v1.Operator
-	(*Position)(nil),                         // 30: holdfast.v1.Position
+	(*QueryRequest)(nil),                     // 7: holdfast.v1.QueryRequest
+	(*QueryResponse)(nil),                    // 8: holdfast.v1.QueryResponse
+	(*QueryEntry)(nil),                       // 9: holdfast.v1.QueryEntry
+	(*DescribeSnapshotRequest)(nil),          // 10: holdfast.v1.DescribeSnapshotRequest
+	(*DescribeSnapshotResponse)(nil),         // 11: holdfast.v1.DescribeSnapshotResponse
+	(*SnapshotDescription)(nil),              // 12: holdfast.v1.SnapshotDescription
+	(*SnapshotOperatorDescription)(nil),      // 13: holdfast.v1.SnapshotOperatorDescription
+	(*SnapshotSubtaskDescription)(nil),       // 14: holdfast.v1.SnapshotSubtaskDescription
+	(*SnapshotStateDescription)(nil),         // 15: holdfast.v1.SnapshotStateDescription
+	(*SnapshotOperatorStateDescription)(nil), // 16: holdfast.v1.SnapshotOperatorStateDescription
+	(*ReadSnapshotRequest)(nil),              // 17: holdfast.v1.ReadSnapshotRequest
+	(*ReadSnapshotResponse)(nil),             // 18: holdfast.v1.ReadSnapshotResponse
+	(*VerifySnapshotRequest)(nil),            // 19: holdfast.v1.VerifySnapshotRequest
+	(*VerifySnapshotResponse)(nil),           // 20: holdfast.v1.VerifySnapshotResponse
+	(*SnapshotProblem)(nil),                  // 21: holdfast.v1.SnapshotProblem
+	(*SnapshotVerified)(nil),                 // 22: holdfast.v1.SnapshotVerified
+	(*WriteSnapshotRequest)(nil),             // 23: holdfast.v1.WriteSnapshotRequest
+	(*BeginSnapshot)(nil),                    // 24: holdfast.v1.BeginSnapshot
+	(*OperatorChange)(nil),                   // 25: holdfast.v1.OperatorChange
+	(*EntriesOfState)(nil),                   // 26: holdfast.v1.EntriesOfState
+	(*WriteSnapshotResponse)(nil),            // 27: holdfast.v1.WriteSnapshotResponse
+	(*StateDescriptor)(nil),                  // 28: holdfast.v1.StateDescriptor
+	(*OperatorStateDescriptor)(nil),          // 29: holdfast.v1.OperatorStateDescriptor
+	(*structpb.Value)(nil),                   // 30: google.protobuf.Value
+	(SnapshotKind)(0),                        // 31: holdfast.v1.SnapshotKind
+	(*SinkDescription)(nil),                  // 32: holdfast.v1.SinkDescription
+	(*Operator)(nil),                         // 33: holdfast.v1.Operator
+	(*Position)(nil),                         // 34: holdfast.v1.Position
 }
 var file_holdfast_v1_state_proto_depIdxs = []int32{
 	1,  // 0: holdfast.v1.GetRequest.state:type_name -> holdfast.v1.StateSelector
 	4,  // 1: holdfast.v1.GetResponse.entries:type_name -> holdfast.v1.StateEntry
-	25, // 2: holdfast.v1.GetResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
-	26, // 3: holdfast.v1.GetResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
+	28, // 2: holdfast.v1.GetResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
+	29, // 3: holdfast.v1.GetResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
 	1,  // 4: holdfast.v1.ScanRequest.state:type_name -> holdfast.v1.StateSelector
 	4,  // 5: holdfast.v1.ScanResponse.entries:type_name -> holdfast.v1.StateEntry
-	25, // 6: holdfast.v1.ScanResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
-	26, // 7: holdfast.v1.ScanResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
-	9,  // 8: holdfast.v1.DescribeSnapshotResponse.snapshot:type_name -> holdfast.v1.SnapshotDescription
-	27, // 9: holdfast.v1.SnapshotDescription.kind:type_name -> holdfast.v1.SnapshotKind
-	10, // 10: holdfast.v1.SnapshotDescription.operators:type_name -> holdfast.v1.SnapshotOperatorDescription
-	28, // 11: holdfast.v1.SnapshotDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	29, // 12: holdfast.v1.SnapshotOperatorDescription.operator:type_name -> holdfast.v1.Operator
-	30, // 13: holdfast.v1.SnapshotOperatorDescription.positions:type_name -> holdfast.v1.Position
-	11, // 14: holdfast.v1.SnapshotOperatorDescription.subtasks:type_name -> holdfast.v1.SnapshotSubtaskDescription
-	12, // 15: holdfast.v1.SnapshotOperatorDescription.states:type_name -> holdfast.v1.SnapshotStateDescription
-	13, // 16: holdfast.v1.SnapshotOperatorDescription.operator_states:type_name -> holdfast.v1.SnapshotOperatorStateDescription
-	25, // 17: holdfast.v1.SnapshotStateDescription.state:type_name -> holdfast.v1.StateDescriptor
-	26, // 18: holdfast.v1.SnapshotOperatorStateDescription.state:type_name -> holdfast.v1.OperatorStateDescriptor
-	25, // 19: holdfast.v1.ReadSnapshotRequest.declared:type_name -> holdfast.v1.StateDescriptor
-	26, // 20: holdfast.v1.ReadSnapshotRequest.declared_operator:type_name -> holdfast.v1.OperatorStateDescriptor
-	25, // 21: holdfast.v1.ReadSnapshotResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
-	4,  // 22: holdfast.v1.ReadSnapshotResponse.entries:type_name -> holdfast.v1.StateEntry
-	26, // 23: holdfast.v1.ReadSnapshotResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
-	18, // 24: holdfast.v1.VerifySnapshotResponse.problem:type_name -> holdfast.v1.SnapshotProblem
-	19, // 25: holdfast.v1.VerifySnapshotResponse.verified:type_name -> holdfast.v1.SnapshotVerified
-	0,  // 26: holdfast.v1.SnapshotProblem.fault:type_name -> holdfast.v1.SnapshotFault
-	21, // 27: holdfast.v1.WriteSnapshotRequest.begin:type_name -> holdfast.v1.BeginSnapshot
-	22, // 28: holdfast.v1.WriteSnapshotRequest.operator:type_name -> holdfast.v1.OperatorChange
-	23, // 29: holdfast.v1.WriteSnapshotRequest.entries:type_name -> holdfast.v1.EntriesOfState
-	25, // 30: holdfast.v1.OperatorChange.states:type_name -> holdfast.v1.StateDescriptor
-	26, // 31: holdfast.v1.OperatorChange.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	30, // 32: holdfast.v1.OperatorChange.positions:type_name -> holdfast.v1.Position
-	4,  // 33: holdfast.v1.EntriesOfState.entries:type_name -> holdfast.v1.StateEntry
-	2,  // 34: holdfast.v1.StateService.Get:input_type -> holdfast.v1.GetRequest
-	5,  // 35: holdfast.v1.StateService.Scan:input_type -> holdfast.v1.ScanRequest
-	7,  // 36: holdfast.v1.StateService.DescribeSnapshot:input_type -> holdfast.v1.DescribeSnapshotRequest
-	14, // 37: holdfast.v1.StateService.ReadSnapshot:input_type -> holdfast.v1.ReadSnapshotRequest
-	16, // 38: holdfast.v1.StateService.VerifySnapshot:input_type -> holdfast.v1.VerifySnapshotRequest
-	20, // 39: holdfast.v1.StateService.WriteSnapshot:input_type -> holdfast.v1.WriteSnapshotRequest
-	3,  // 40: holdfast.v1.StateService.Get:output_type -> holdfast.v1.GetResponse
-	6,  // 41: holdfast.v1.StateService.Scan:output_type -> holdfast.v1.ScanResponse
-	8,  // 42: holdfast.v1.StateService.DescribeSnapshot:output_type -> holdfast.v1.DescribeSnapshotResponse
-	15, // 43: holdfast.v1.StateService.ReadSnapshot:output_type -> holdfast.v1.ReadSnapshotResponse
-	17, // 44: holdfast.v1.StateService.VerifySnapshot:output_type -> holdfast.v1.VerifySnapshotResponse
-	24, // 45: holdfast.v1.StateService.WriteSnapshot:output_type -> holdfast.v1.WriteSnapshotResponse
-	40, // [40:46] is the sub-list for method output_type
-	34, // [34:40] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	28, // 6: holdfast.v1.ScanResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
+	29, // 7: holdfast.v1.ScanResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
+	9,  // 8: holdfast.v1.QueryResponse.entries:type_name -> holdfast.v1.QueryEntry
+	30, // 9: holdfast.v1.QueryEntry.value:type_name -> google.protobuf.Value
+	12, // 10: holdfast.v1.DescribeSnapshotResponse.snapshot:type_name -> holdfast.v1.SnapshotDescription
+	31, // 11: holdfast.v1.SnapshotDescription.kind:type_name -> holdfast.v1.SnapshotKind
+	13, // 12: holdfast.v1.SnapshotDescription.operators:type_name -> holdfast.v1.SnapshotOperatorDescription
+	32, // 13: holdfast.v1.SnapshotDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	33, // 14: holdfast.v1.SnapshotOperatorDescription.operator:type_name -> holdfast.v1.Operator
+	34, // 15: holdfast.v1.SnapshotOperatorDescription.positions:type_name -> holdfast.v1.Position
+	14, // 16: holdfast.v1.SnapshotOperatorDescription.subtasks:type_name -> holdfast.v1.SnapshotSubtaskDescription
+	15, // 17: holdfast.v1.SnapshotOperatorDescription.states:type_name -> holdfast.v1.SnapshotStateDescription
+	16, // 18: holdfast.v1.SnapshotOperatorDescription.operator_states:type_name -> holdfast.v1.SnapshotOperatorStateDescription
+	28, // 19: holdfast.v1.SnapshotStateDescription.state:type_name -> holdfast.v1.StateDescriptor
+	29, // 20: holdfast.v1.SnapshotOperatorStateDescription.state:type_name -> holdfast.v1.OperatorStateDescriptor
+	28, // 21: holdfast.v1.ReadSnapshotRequest.declared:type_name -> holdfast.v1.StateDescriptor
+	29, // 22: holdfast.v1.ReadSnapshotRequest.declared_operator:type_name -> holdfast.v1.OperatorStateDescriptor
+	28, // 23: holdfast.v1.ReadSnapshotResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
+	4,  // 24: holdfast.v1.ReadSnapshotResponse.entries:type_name -> holdfast.v1.StateEntry
+	29, // 25: holdfast.v1.ReadSnapshotResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
+	21, // 26: holdfast.v1.VerifySnapshotResponse.problem:type_name -> holdfast.v1.SnapshotProblem
+	22, // 27: holdfast.v1.VerifySnapshotResponse.verified:type_name -> holdfast.v1.SnapshotVerified
+	0,  // 28: holdfast.v1.SnapshotProblem.fault:type_name -> holdfast.v1.SnapshotFault
+	24, // 29: holdfast.v1.WriteSnapshotRequest.begin:type_name -> holdfast.v1.BeginSnapshot
+	25, // 30: holdfast.v1.WriteSnapshotRequest.operator:type_name -> holdfast.v1.OperatorChange
+	26, // 31: holdfast.v1.WriteSnapshotRequest.entries:type_name -> holdfast.v1.EntriesOfState
+	28, // 32: holdfast.v1.OperatorChange.states:type_name -> holdfast.v1.StateDescriptor
+	29, // 33: holdfast.v1.OperatorChange.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	34, // 34: holdfast.v1.OperatorChange.positions:type_name -> holdfast.v1.Position
+	4,  // 35: holdfast.v1.EntriesOfState.entries:type_name -> holdfast.v1.StateEntry
+	2,  // 36: holdfast.v1.StateService.Get:input_type -> holdfast.v1.GetRequest
+	5,  // 37: holdfast.v1.StateService.Scan:input_type -> holdfast.v1.ScanRequest
+	7,  // 38: holdfast.v1.StateService.Query:input_type -> holdfast.v1.QueryRequest
+	10, // 39: holdfast.v1.StateService.DescribeSnapshot:input_type -> holdfast.v1.DescribeSnapshotRequest
+	17, // 40: holdfast.v1.StateService.ReadSnapshot:input_type -> holdfast.v1.ReadSnapshotRequest
+	19, // 41: holdfast.v1.StateService.VerifySnapshot:input_type -> holdfast.v1.VerifySnapshotRequest
+	23, // 42: holdfast.v1.StateService.WriteSnapshot:input_type -> holdfast.v1.WriteSnapshotRequest
+	3,  // 43: holdfast.v1.StateService.Get:output_type -> holdfast.v1.GetResponse
+	6,  // 44: holdfast.v1.StateService.Scan:output_type -> holdfast.v1.ScanResponse
+	8,  // 45: holdfast.v1.StateService.Query:output_type -> holdfast.v1.QueryResponse
+	11, // 46: holdfast.v1.StateService.DescribeSnapshot:output_type -> holdfast.v1.DescribeSnapshotResponse
+	18, // 47: holdfast.v1.StateService.ReadSnapshot:output_type -> holdfast.v1.ReadSnapshotResponse
+	20, // 48: holdfast.v1.StateService.VerifySnapshot:output_type -> holdfast.v1.VerifySnapshotResponse
+	27, // 49: holdfast.v1.StateService.WriteSnapshot:output_type -> holdfast.v1.WriteSnapshotResponse
+	43, // [43:50] is the sub-list for method output_type
+	36, // [36:43] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_state_proto_init() }
@@ -2134,13 +2407,14 @@ func file_holdfast_v1_state_proto_init() {
 	}
 	file_holdfast_v1_job_proto_init()
 	file_holdfast_v1_metadata_proto_init()
-	file_holdfast_v1_state_proto_msgTypes[11].OneofWrappers = []any{}
-	file_holdfast_v1_state_proto_msgTypes[12].OneofWrappers = []any{}
-	file_holdfast_v1_state_proto_msgTypes[16].OneofWrappers = []any{
+	file_holdfast_v1_state_proto_msgTypes[6].OneofWrappers = []any{}
+	file_holdfast_v1_state_proto_msgTypes[14].OneofWrappers = []any{}
+	file_holdfast_v1_state_proto_msgTypes[15].OneofWrappers = []any{}
+	file_holdfast_v1_state_proto_msgTypes[19].OneofWrappers = []any{
 		(*VerifySnapshotResponse_Problem)(nil),
 		(*VerifySnapshotResponse_Verified)(nil),
 	}
-	file_holdfast_v1_state_proto_msgTypes[19].OneofWrappers = []any{
+	file_holdfast_v1_state_proto_msgTypes[22].OneofWrappers = []any{
 		(*WriteSnapshotRequest_Begin)(nil),
 		(*WriteSnapshotRequest_Operator)(nil),
 		(*WriteSnapshotRequest_Entries)(nil),
@@ -2151,7 +2425,7 @@ func file_holdfast_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_state_proto_rawDesc), len(file_holdfast_v1_state_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	StateService_Get_FullMethodName              = "/holdfast.v1.StateService/Get"
 	StateService_Scan_FullMethodName             = "/holdfast.v1.StateService/Scan"
+	StateService_Query_FullMethodName            = "/holdfast.v1.StateService/Query"
 	StateService_DescribeSnapshot_FullMethodName = "/holdfast.v1.StateService/DescribeSnapshot"
 	StateService_ReadSnapshot_FullMethodName     = "/holdfast.v1.StateService/ReadSnapshot"
 	StateService_VerifySnapshot_FullMethodName   = "/holdfast.v1.StateService/VerifySnapshot"
@@ -39,6 +40,9 @@ type StateServiceClient interface {
 	// Scan pages through one named state, ordered by subtask, key group and key.
 	// A key that exists throughout is seen exactly once.
 	Scan(ctx context.Context, in *ScanRequest, opts ...grpc.CallOption) (*ScanResponse, error)
+	// Query reads keys or a page of a keyed state, by default from the newest completed checkpoint. Keys are text and values are JSON.
+	// Any node answers. Clients with typed state use holdfast.simple.v1.QueryService instead.
+	Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error)
 	// DescribeSnapshot tells what is in a checkpoint or savepoint that lies in a
 	// directory, without its job. This and the next two are answered by any node, from
 	// the storage; the directory must lie below one of the node's allowed roots.
@@ -81,6 +85,16 @@ func (c *stateServiceClient) Scan(ctx context.Context, in *ScanRequest, opts ...
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ScanResponse)
 	err := c.cc.Invoke(ctx, StateService_Scan_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *stateServiceClient) Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(QueryResponse)
+	err := c.cc.Invoke(ctx, StateService_Query_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -160,6 +174,9 @@ type StateServiceServer interface {
 	// Scan pages through one named state, ordered by subtask, key group and key.
 	// A key that exists throughout is seen exactly once.
 	Scan(context.Context, *ScanRequest) (*ScanResponse, error)
+	// Query reads keys or a page of a keyed state, by default from the newest completed checkpoint. Keys are text and values are JSON.
+	// Any node answers. Clients with typed state use holdfast.simple.v1.QueryService instead.
+	Query(context.Context, *QueryRequest) (*QueryResponse, error)
 	// DescribeSnapshot tells what is in a checkpoint or savepoint that lies in a
 	// directory, without its job. This and the next two are answered by any node, from
 	// the storage; the directory must lie below one of the node's allowed roots.
@@ -193,6 +210,9 @@ func (UnimplementedStateServiceServer) Get(context.Context, *GetRequest) (*GetRe
 }
 func (UnimplementedStateServiceServer) Scan(context.Context, *ScanRequest) (*ScanResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Scan not implemented")
+}
+func (UnimplementedStateServiceServer) Query(context.Context, *QueryRequest) (*QueryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Query not implemented")
 }
 func (UnimplementedStateServiceServer) DescribeSnapshot(context.Context, *DescribeSnapshotRequest) (*DescribeSnapshotResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DescribeSnapshot not implemented")
@@ -263,6 +283,24 @@ func _StateService_Scan_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _StateService_Query_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(QueryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StateServiceServer).Query(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StateService_Query_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StateServiceServer).Query(ctx, req.(*QueryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _StateService_DescribeSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DescribeSnapshotRequest)
 	if err := dec(in); err != nil {
@@ -324,6 +362,10 @@ var StateService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Scan",
 			Handler:    _StateService_Scan_Handler,
+		},
+		{
+			MethodName: "Query",
+			Handler:    _StateService_Query_Handler,
 		},
 		{
 			MethodName: "DescribeSnapshot",

@@ -829,3 +829,43 @@ class DeliverResponse(_message.Message):
     id: str
     records: Records
     def __init__(self, sink: _Optional[str] = ..., position: _Optional[int] = ..., id: _Optional[str] = ..., records: _Optional[_Union[Records, _Mapping]] = ...) -> None: ...
+
+class QueryRequest(_message.Message):
+    __slots__ = ("job", "operator_uid", "state", "key_type", "keys", "map_key", "live", "page_size", "page_token")
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    MAP_KEY_FIELD_NUMBER: _ClassVar[int]
+    LIVE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    operator_uid: str
+    state: State
+    key_type: str
+    keys: _containers.RepeatedScalarFieldContainer[bytes]
+    map_key: bytes
+    live: bool
+    page_size: int
+    page_token: str
+    def __init__(self, job: _Optional[str] = ..., operator_uid: _Optional[str] = ..., state: _Optional[_Union[State, _Mapping]] = ..., key_type: _Optional[str] = ..., keys: _Optional[_Iterable[bytes]] = ..., map_key: _Optional[bytes] = ..., live: _Optional[bool] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class QueryResponse(_message.Message):
+    __slots__ = ("entries", "checkpoint_id", "next_page_token")
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[QueryEntry]
+    checkpoint_id: int
+    next_page_token: str
+    def __init__(self, entries: _Optional[_Iterable[_Union[QueryEntry, _Mapping]]] = ..., checkpoint_id: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
+class QueryEntry(_message.Message):
+    __slots__ = ("key", "value")
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    key: bytes
+    value: bytes
+    def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ...) -> None: ...

@@ -1,3 +1,4 @@
+from google.protobuf import struct_pb2 as _struct_pb2
 from . import job_pb2 as _job_pb2
 from . import metadata_pb2 as _metadata_pb2
 from google.protobuf.internal import containers as _containers
@@ -95,6 +96,48 @@ class ScanResponse(_message.Message):
     state_descriptor: _job_pb2.StateDescriptor
     operator_state: _job_pb2.OperatorStateDescriptor
     def __init__(self, entries: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., next_page_token: _Optional[bytes] = ..., type: _Optional[str] = ..., state_descriptor: _Optional[_Union[_job_pb2.StateDescriptor, _Mapping]] = ..., operator_state: _Optional[_Union[_job_pb2.OperatorStateDescriptor, _Mapping]] = ...) -> None: ...
+
+class QueryRequest(_message.Message):
+    __slots__ = ("job", "operator_uid", "state_name", "keys", "key_type", "map_key", "live", "page_size", "page_token")
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    STATE_NAME_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
+    MAP_KEY_FIELD_NUMBER: _ClassVar[int]
+    LIVE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    operator_uid: str
+    state_name: str
+    keys: _containers.RepeatedScalarFieldContainer[str]
+    key_type: str
+    map_key: str
+    live: bool
+    page_size: int
+    page_token: str
+    def __init__(self, job: _Optional[str] = ..., operator_uid: _Optional[str] = ..., state_name: _Optional[str] = ..., keys: _Optional[_Iterable[str]] = ..., key_type: _Optional[str] = ..., map_key: _Optional[str] = ..., live: _Optional[bool] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class QueryResponse(_message.Message):
+    __slots__ = ("entries", "checkpoint_id", "next_page_token")
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[QueryEntry]
+    checkpoint_id: int
+    next_page_token: str
+    def __init__(self, entries: _Optional[_Iterable[_Union[QueryEntry, _Mapping]]] = ..., checkpoint_id: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+
+class QueryEntry(_message.Message):
+    __slots__ = ("key", "found", "value")
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    key: str
+    found: bool
+    value: _struct_pb2.Value
+    def __init__(self, key: _Optional[str] = ..., found: _Optional[bool] = ..., value: _Optional[_Union[_struct_pb2.Value, _Mapping]] = ...) -> None: ...
 
 class DescribeSnapshotRequest(_message.Message):
     __slots__ = ("path",)

@@ -115,8 +115,9 @@ func operatorStateIn(operators []*holdfastv1.Operator, uid, state string) (found
 	return found
 }
 
-// jobState is selector with the declaration of the state, if it is an operator state.
-func (f *stateFlags) jobState(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.StateSelector, *holdfastv1.OperatorStateDescriptor, error) {
+// jobState is selector with the declaration of the state, if it is an operator state. With inferKeys, the key type becomes that of
+// an operator whose keys are numbers or booleans: no text would be found there.
+func (f *stateFlags) jobState(ctx context.Context, c *connect.Cluster, job string, inferKeys bool) (*holdfastv1.StateSelector, *holdfastv1.OperatorStateDescriptor, error) {
 	s, err := f.selector(ctx, c, job)
 	if err != nil {
 		return nil, nil, err
@@ -124,6 +125,11 @@ func (f *stateFlags) jobState(ctx context.Context, c *connect.Cluster, job strin
 	description, err := jobs.Describe(ctx, c, job)
 	if err != nil {
 		return nil, nil, err
+	}
+	for _, o := range description.GetSpec().GetOperators() {
+		if t := coordinator.DeclaredKeyType(o); inferKeys && o.Uid == s.OperatorUid && (t == values.Int64 || t == values.Float64 || t == values.Bool) {
+			f.keyType = t
+		}
 	}
 	return s, operatorStateIn(description.GetSpec().GetOperators(), s.GetOperatorUid(), s.GetStateName()), nil
 }

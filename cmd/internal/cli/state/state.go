@@ -125,7 +125,7 @@ func onlyState(where string, operators []*holdfastv1.Operator, uid, state string
 func (a *Commands) State() *cobra.Command {
 	cmd := a.ParentCommand("state", core.GroupState, "Read the state of a job, a checkpoint or a savepoint",
 		"  holdfast state list CheckpointExample\n  holdfast state get CheckpointExample a b c\n  holdfast state scan --savepoint s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab")
-	cmd.AddCommand(a.stateGetCommand(), a.stateListCommand(), a.stateScanCommand(), a.stateStatesCommand())
+	cmd.AddCommand(a.stateGetCommand(), a.stateListCommand(), a.stateQueryCommand(), a.stateScanCommand(), a.stateStatesCommand())
 	return cmd
 }
 
@@ -152,7 +152,7 @@ in the list counted from 0, and there is a line for each subtask that has it.`,
 		}
 		var answer *holdfastv1.GetResponse
 		err := a.WithCluster("reading the state", func(c *connect.Cluster) error {
-			selector, operator, err := f.jobState(ctx, c, args[0])
+			selector, operator, err := f.jobState(ctx, c, args[0], !cmd.Flags().Changed("key-type"))
 			if err != nil {
 				return err
 			}

@@ -4342,6 +4342,240 @@ func (x *DeliverResponse) GetRecords() *Records {
 	return nil
 }
 
+// QueryRequest asks for keys, or without keys for a page.
+type QueryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the job.
+	Job         string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	// Values come as a job with this declaration would restore them, or the query is refused. The fields of the TTL are ignored.
+	State *State `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// As in Input.
+	KeyType string `protobuf:"bytes,4,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
+	// At most 10,000.
+	Keys [][]byte `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Of a map: only the value of this entry is returned.
+	MapKey []byte `protobuf:"bytes,6,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
+	// Read the working state instead of the newest completed checkpoint.
+	Live bool `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`
+	// The most entries of a page; 0 means 1,000, and the limit is 10,000.
+	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// From the previous page; empty for the first.
+	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryRequest) Reset() {
+	*x = QueryRequest{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryRequest) ProtoMessage() {}
+
+func (x *QueryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryRequest.ProtoReflect.Descriptor instead.
+func (*QueryRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *QueryRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetState() *State {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *QueryRequest) GetKeyType() string {
+	if x != nil {
+		return x.KeyType
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *QueryRequest) GetMapKey() []byte {
+	if x != nil {
+		return x.MapKey
+	}
+	return nil
+}
+
+func (x *QueryRequest) GetLive() bool {
+	if x != nil {
+		return x.Live
+	}
+	return false
+}
+
+func (x *QueryRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *QueryRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// QueryResponse has one entry for each requested key, in order, or the entries of a page.
+type QueryResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Entries []*QueryEntry          `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	// The checkpoint that was read; 0 for live state, and for a job that started empty and has no checkpoint yet.
+	CheckpointId uint64 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,3,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryResponse) Reset() {
+	*x = QueryResponse{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryResponse) ProtoMessage() {}
+
+func (x *QueryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryResponse.ProtoReflect.Descriptor instead.
+func (*QueryResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *QueryResponse) GetEntries() []*QueryEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *QueryResponse) GetCheckpointId() uint64 {
+	if x != nil {
+		return x.CheckpointId
+	}
+	return 0
+}
+
+func (x *QueryResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// QueryEntry is the state of one key.
+type QueryEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Absent if the key has none. Lists and maps are packed as in a Call.
+	Value         []byte `protobuf:"bytes,2,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueryEntry) Reset() {
+	*x = QueryEntry{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueryEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueryEntry) ProtoMessage() {}
+
+func (x *QueryEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueryEntry.ProtoReflect.Descriptor instead.
+func (*QueryEntry) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *QueryEntry) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *QueryEntry) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
 var File_holdfast_simple_v1_simple_proto protoreflect.FileDescriptor
 
 const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
@@ -4723,7 +4957,29 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x125\n" +
-	"\arecords\x18\x04 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords*\xb7\x01\n" +
+	"\arecords\x18\x04 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords\"\x9d\x02\n" +
+	"\fQueryRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
+	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12/\n" +
+	"\x05state\x18\x03 \x01(\v2\x19.holdfast.simple.v1.StateR\x05state\x12\x19\n" +
+	"\bkey_type\x18\x04 \x01(\tR\akeyType\x12\x12\n" +
+	"\x04keys\x18\x05 \x03(\fR\x04keys\x12\x1c\n" +
+	"\amap_key\x18\x06 \x01(\fH\x00R\x06mapKey\x88\x01\x01\x12\x12\n" +
+	"\x04live\x18\a \x01(\bR\x04live\x12\x1b\n" +
+	"\tpage_size\x18\b \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\t \x01(\tR\tpageTokenB\n" +
+	"\n" +
+	"\b_map_key\"\x96\x01\n" +
+	"\rQueryResponse\x128\n" +
+	"\aentries\x18\x01 \x03(\v2\x1e.holdfast.simple.v1.QueryEntryR\aentries\x12#\n" +
+	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12&\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"C\n" +
+	"\n" +
+	"QueryEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x19\n" +
+	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01B\b\n" +
+	"\x06_value*\xb7\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PARTITIONING_BY_KEY\x10\x01\x12\x1f\n" +
@@ -4778,7 +5034,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\rSimpleService\x12J\n" +
 	"\x03Run\x12\x1e.holdfast.simple.v1.RunRequest\x1a\x1f.holdfast.simple.v1.RunResponse(\x010\x012i\n" +
 	"\x0fDeliveryService\x12V\n" +
-	"\aDeliver\x12\".holdfast.simple.v1.DeliverRequest\x1a#.holdfast.simple.v1.DeliverResponse(\x010\x01B\\\n" +
+	"\aDeliver\x12\".holdfast.simple.v1.DeliverRequest\x1a#.holdfast.simple.v1.DeliverResponse(\x010\x012\\\n" +
+	"\fQueryService\x12L\n" +
+	"\x05Query\x12 .holdfast.simple.v1.QueryRequest\x1a!.holdfast.simple.v1.QueryResponseB\\\n" +
 	"\x15io.holdfast.simple.v1P\x01ZAgithub.com/holdfast-io/holdfast/proto/holdfast/simple/v1;simplev1b\x06proto3"
 
 var (
@@ -4794,7 +5052,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -4845,14 +5103,17 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*DeliverRequest)(nil),  // 46: holdfast.simple.v1.DeliverRequest
 	(*Rejection)(nil),       // 47: holdfast.simple.v1.Rejection
 	(*DeliverResponse)(nil), // 48: holdfast.simple.v1.DeliverResponse
-	nil,                     // 49: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 50: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 51: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 52: holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	nil,                     // 53: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 54: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 55: holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	nil,                     // 56: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*QueryRequest)(nil),    // 49: holdfast.simple.v1.QueryRequest
+	(*QueryResponse)(nil),   // 50: holdfast.simple.v1.QueryResponse
+	(*QueryEntry)(nil),      // 51: holdfast.simple.v1.QueryEntry
+	nil,                     // 52: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 53: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 54: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 55: holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	nil,                     // 56: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 57: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 58: holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	nil,                     // 59: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	13, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
@@ -4865,8 +5126,8 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	12, // 7: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
 	39, // 8: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
 	15, // 9: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	49, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	50, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	52, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	53, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
 	31, // 12: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	14, // 13: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
 	32, // 14: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
@@ -4885,27 +5146,27 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	31, // 27: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	32, // 28: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
 	0,  // 29: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	51, // 30: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	54, // 30: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
 	19, // 31: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
 	19, // 32: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
 	24, // 33: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
 	20, // 34: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
 	34, // 35: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
 	24, // 36: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	52, // 37: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	55, // 37: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
 	24, // 38: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
 	24, // 39: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
 	26, // 40: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
 	26, // 41: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
 	1,  // 42: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	53, // 43: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	56, // 43: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
 	28, // 44: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
 	2,  // 45: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
 	3,  // 46: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
 	28, // 47: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
 	26, // 48: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	54, // 49: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	55, // 50: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	57, // 49: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	58, // 50: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
 	33, // 51: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
 	33, // 52: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
 	33, // 53: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
@@ -4919,7 +5180,7 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	33, // 61: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
 	38, // 62: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
 	36, // 63: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
-	56, // 64: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	59, // 64: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
 	42, // 65: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
 	43, // 66: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
 	44, // 67: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
@@ -4934,15 +5195,19 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	33, // 76: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
 	47, // 77: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
 	34, // 78: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	7,  // 79: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	46, // 80: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	8,  // 81: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	48, // 82: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	81, // [81:83] is the sub-list for method output_type
-	79, // [79:81] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	26, // 79: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
+	51, // 80: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
+	7,  // 81: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	46, // 82: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	49, // 83: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
+	8,  // 84: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	48, // 85: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	50, // 86: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
+	84, // [84:87] is the sub-list for method output_type
+	81, // [81:84] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -4978,15 +5243,17 @@ func file_holdfast_simple_v1_simple_proto_init() {
 	file_holdfast_simple_v1_simple_proto_msgTypes[20].OneofWrappers = []any{}
 	file_holdfast_simple_v1_simple_proto_msgTypes[31].OneofWrappers = []any{}
 	file_holdfast_simple_v1_simple_proto_msgTypes[32].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[42].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[44].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   50,
+			NumMessages:   53,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_holdfast_simple_v1_simple_proto_goTypes,
 		DependencyIndexes: file_holdfast_simple_v1_simple_proto_depIdxs,

@@ -1,0 +1,137 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// StateSource says where the entries of a keyed state are read. The zero StateSource has no entries.
+type StateSource struct {
+	StateView
+	// CheckpointID is 0 for working state. TakenMs is when the checkpoint began.
+	CheckpointID uint64
+	TakenMs      int64
+	// Path is set for a snapshot outside the cluster. Only its manifest, which has the hash ManifestSHA256, knows StateView and TakenMs.
+	Path           string
+	ManifestSHA256 []byte
+}
+
+// QueriedState is a keyed state as a query finds it. The fields are shared with the machine and must not be changed.
+type QueriedState struct {
+	// Declared is the job's descriptor. It differs from the source's while a new version has no checkpoint of its own.
+	Declared *holdfastv1.StateDescriptor
+	// KeyType is "" if it is unknown.
+	KeyType string
+	Source  StateSource
+}
+
+// QueryState finds the live or the committed state of a job (rule F13 of stateserver/backend/LARGE-STATE.md).
+func (m *Machine) QueryState(job, uid, name string, live bool) (q QueriedState, e *holdfastv1.Error) {
+	id, e := m.JobID(job)
+	if e != nil {
+		return q, e
+	}
+	j := m.byID[id]
+	o, e := queriedOperator(j, uid)
+	if e != nil {
+		return q, e
+	}
+	v, ok := stateView(j, uid, name)
+	switch {
+	case v.Descriptor.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS,
+		slices.ContainsFunc(o.OperatorStates, func(d *holdfastv1.OperatorStateDescriptor) bool { return d.Name == name }):
+		return q, Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
+			fmt.Sprintf("queries cannot read timers or operator state, such as %q of operator %q; use `holdfast state scan`", name, uid))
+	case !ok:
+		return q, noSuchState(j, uid, name)
+	}
+	q.Declared, q.KeyType = v.Descriptor, cmp.Or(DeclaredKeyType(o), m.seenKeyType(j, uid))
+	if live {
+		q.Source.StateView = v
+		return q, m.checkLive(j, v)
+	}
+	q.Source, e = m.committedSource(j, uid, name)
+	return q, e
+}
+
+func queriedOperator(j jobState, uid string) (*holdfastv1.Operator, *holdfastv1.Error) {
+	var uids []string
+	for _, o := range j.Spec.Operators {
+		if o.Uid == uid {
+			return o, nil
+		}
+		uids = append(uids, o.Uid)
+	}
+	return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
+		fmt.Sprintf("job %q has no operator %s; it has: %s", j.Spec.Name, Quote(uid), strings.Join(uids, ", ")))
+}
+
+func (m *Machine) seenKeyType(j jobState, uid string) string {
+	for _, k := range m.KeyTypesOf(j.JobId) {
+		if k.OperatorUid == uid {
+			return k.Type
+		}
+	}
+	return ""
+}
+
+// checkLive refuses working state that is gone, or that would look empty because it has not been restored yet.
+func (m *Machine) checkLive(j jobState, v StateView) *holdfastv1.Error {
+	if Ended(j.Status) {
+		return jobStateError(j, "it has no live state")
+	}
+	for _, r := range v.Subtasks {
+		if st := m.bySubtask[r.ID].Subtask; st.Loading || st.Attempt == 0 && j.Restore.GetCheckpointId() != 0 {
+			return Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
+				fmt.Sprintf("the live state of job %q is not restored yet; try again, or query committed state", j.Spec.Name))
+		}
+	}
+	return nil
+}
+
+// committedSource returns the snapshot that the job would restart from.
+func (m *Machine) committedSource(j jobState, uid, name string) (s StateSource, e *holdfastv1.Error) {
+	switch {
+	case j.Candidate || j.ReplacedByJobId != "":
+		return s, jobStateError(j, "another job has its name and its state; query the job by name")
+	case Ended(j.Status) && !j.StateKept:
+		return s, stateDropped(j)
+	case !Ended(j.Status) && !CheckpointsEnabled(j):
+		return s, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINTS_DISABLED,
+			fmt.Sprintf("job %q runs without checkpoints, so it has no committed state; enable checkpoints, or query live state", j.Spec.Name))
+	}
+	owner, from := j, j.Restore.GetFrom()
+	switch s.CheckpointID = cmp.Or(j.LatestCompleted, j.Restore.GetCheckpointId()); {
+	case s.CheckpointID == 0:
+		return s, nil
+	case j.LatestCompleted != 0:
+	case from.GetJob() != "":
+		owner = m.byID[from.Job]
+	default:
+		s.Path, s.ManifestSHA256 = from.GetPath(), j.Restore.MetadataSha256
+		return s, nil
+	}
+	if !m.readable(owner, s.CheckpointID) {
+		return s, stateDropped(j)
+	}
+	s.StateView, _ = stateView(owner, uid, name) // a state that the new version adds is empty
+	s.TakenMs = remembered(owner, s.CheckpointID).TriggeredMs
+	return s, nil
+}
+
+// Readable reports whether the log has the state of a subtask at a completed checkpoint, or the handles of that state. For checkpoint 0 it
+// reports whether the subtask's job is alive.
+func (m *Machine) Readable(subtask, checkpoint uint64) bool {
+	return m.readable(m.bySubtask[subtask].Job, checkpoint)
+}
+
+func (m *Machine) readable(j jobState, checkpoint uint64) bool {
+	if j == nil || checkpoint == 0 {
+		return j != nil && !Ended(j.Status)
+	}
+	return remembered(j, checkpoint).GetRetained() && (!Ended(j.Status) || m.stateNeeded(j))
+}

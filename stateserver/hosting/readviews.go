@@ -1,0 +1,136 @@
+package hosting
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/keyedstate"
+	"github.com/holdfast-io/holdfast/keyedstate/byentry"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/backend"
+)
+
+const (
+	// maxViews is how many checkpoints of subtasks a node keeps open, unless more are being read.
+	maxViews = 32
+	// viewIdle is how long an unused view stays open.
+	viewIdle = time.Minute
+	// A read of a view that takes longer than viewCost, and rowCost for each row, has waited for files instead of using a processor.
+	viewCost, rowCost = 10 * time.Millisecond, 50 * time.Microsecond
+)
+
+// view is one subtask in a completed checkpoint, open for reads (rule F15).
+type view struct {
+	subtask, checkpoint uint64
+	// views.mu guards users and used.
+	users int
+	used  time.Time
+
+	// turn guards the other fields. state is nil while the view is closed.
+	turn  *semaphore.Weighted
+	state backend.State
+	space keyedstate.SpaceConfig
+	stop  context.CancelFunc
+}
+
+func (v *view) close() {
+	if v.state != nil {
+		v.stop()
+		_ = v.state.Close() // it was only read
+		v.state = nil
+	}
+}
+
+// views are those of a node, the most recently used one first.
+type views struct {
+	mu  sync.Mutex
+	all []*view
+}
+
+func (vs *views) acquire(subtask, checkpoint uint64) *view {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	v := &view{subtask: subtask, checkpoint: checkpoint, turn: semaphore.NewWeighted(1)}
+	if i := slices.IndexFunc(vs.all, func(x *view) bool { return x.subtask == subtask && x.checkpoint == checkpoint }); i >= 0 {
+		v = vs.all[i]
+		vs.all = slices.Delete(vs.all, i, i+1)
+	}
+	vs.all, v.users, v.used = slices.Insert(vs.all, 0, v), v.users+1, time.Now()
+	return v
+}
+
+func (vs *views) release(v *view) {
+	vs.mu.Lock()
+	v.users--
+	vs.mu.Unlock()
+	vs.trim(func(*view) bool { return true })
+}
+
+// trim closes the unused views that keep rejects, and those beyond maxViews.
+func (vs *views) trim(keep func(*view) bool) {
+	var dropped []*view
+	vs.mu.Lock()
+	for i, v := range slices.Backward(vs.all) {
+		if v.users == 0 && (i >= maxViews || !keep(v)) {
+			vs.all, dropped = slices.Delete(vs.all, i, i+1), append(dropped, v)
+		}
+	}
+	vs.mu.Unlock()
+	for _, v := range dropped {
+		v.close()
+	}
+}
+
+// closeAll waits for the reads under way, which the end of the node's context has interrupted.
+func (vs *views) closeAll() {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	for _, v := range vs.all {
+		_ = v.turn.Acquire(context.Background(), 1) // it cannot fail
+		v.close()
+		v.turn.Release(1)
+	}
+}
+
+// keepsView reports whether a view may be needed again.
+func (m *States) keepsView(v *view) (keep bool) {
+	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { keep = c.Readable(v.subtask, v.checkpoint) })
+	return keep && time.Since(v.used) < viewIdle
+}
+
+func (m *States) readView(ctx context.Context, viewer backend.Viewer, jobID string, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
+	v := m.views.acquire(r.SubtaskId, r.CheckpointId)
+	defer m.views.release(v)
+	if err := v.turn.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer v.turn.Release(1)
+	defer m.shares.charge(r, time.Now(), viewCost+rowCost*time.Duration(len(r.Keys)+int(r.Page.GetLimit())))
+	if err := m.node.Context().Err(); err != nil {
+		return nil, err // the backend may be closed
+	}
+	if v.state == nil {
+		s, err := m.storedFor(ctx, jobID, r)
+		if err != nil || len(s.handles) == 0 {
+			return noRows(r), err
+		}
+		s.spec.Lifetime, v.stop = context.WithCancel(m.node.Context())
+		if v.state, err = viewer.View(ctx, s.spec, s.files, s.handles); err != nil {
+			v.stop()
+			return nil, err
+		}
+		v.space = s.spec.Space
+	}
+	inTime := context.AfterFunc(ctx, v.stop)
+	out, err := readStore(v.state, byentry.New(v.state, &v.space).WithValues(), &v.space, r, m.expiryTime(r))
+	if !inTime() || err != nil && !refusedRead(err) {
+		v.close() // a view does not recover from a failed read
+	}
+	return out, err
+}

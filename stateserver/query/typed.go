@@ -1,0 +1,48 @@
+package query
+
+import (
+	"context"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Typed is the service that the clients use.
+type Typed struct {
+	simplev1.UnimplementedQueryServiceServer
+	Service *Service
+}
+
+// Query implements [simplev1.QueryServiceServer].
+func (t Typed) Query(ctx context.Context, r *simplev1.QueryRequest) (out *simplev1.QueryResponse, err error) {
+	err = t.Service.serve(ctx, r, r.State.GetName(), func(ctx context.Context, s *state) (err error) {
+		out, err = s.read(ctx, descriptorOf(r.State), r.Keys, r.MapKey)
+		return err
+	})
+	if err == nil {
+		return out, nil
+	}
+	for _, detail := range status.Convert(err).Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok { // clients of the simple mode have no code to decode it
+			_ = grpc.SetTrailer(ctx, metadata.Pairs("holdfast-reason", info.Reason)) // it fails only if the caller is gone
+		}
+	}
+	return nil, err
+}
+
+// descriptorOf converts a declaration, without its TTL.
+func descriptorOf(s *simplev1.State) *holdfastv1.StateDescriptor {
+	d := &holdfastv1.StateDescriptor{
+		Name: s.GetName(), Kind: holdfastv1.StateKind(holdfastv1.StateKind_value[s.GetKind().String()]),
+		Type: s.GetType(), MapKeyType: s.GetMapKeyType(), TypeVersion: s.GetTypeVersion(),
+	}
+	for version, typ := range s.GetMigrates() {
+		d.Migrates = append(d.Migrates, &holdfastv1.MigratedType{TypeVersion: version, Type: typ})
+	}
+	return d
+}
