@@ -43,6 +43,7 @@ from .offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
 from .postgres import PostgresSink
+from .queries import QueryClient, QueryEntry, StateQuery
 from .schemas import JsonDeserializationSchema, JsonSerializationSchema, SimpleStringSchema
 from .settings import CheckpointingMode, ExternalizedCheckpointRetention, RestartStrategies
 from .sinks import ProducerRecord
@@ -70,11 +71,11 @@ __all__ = [
     "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState", "ListStateDescriptor", "MapFunction",
     "MapState", "MapStateDescriptor", "Max", "Min", "OperatorListState", "OutputTag", "Page", "Parquet", "PostgresSink",
     "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction", "ProcessingTimeSessionWindows",
-    "ProcessingTimeTimer", "ProducerRecord", "RecordErrors", "ReduceFunction", "ReducingState", "ReducingStateDescriptor",
-    "Registry", "RestartStrategies", "RuntimeContext", "SimpleStringSchema", "SlidingEventTimeWindows",
-    "SlidingProcessingTimeWindows", "StateError", "StateTtlConfig", "StateVisibility", "StatusError", "StoppedError",
-    "StreamExecutionEnvironment", "Sum", "Text", "TimeDomain", "TimeWindow", "Timer", "TimerService", "TimestampAssigner",
-    "ToList", "TooLargeError", "TumblingEventTimeWindows", "TumblingProcessingTimeWindows", "UpdateType", "ValueState",
-    "ValueStateDescriptor", "WatermarkStrategy", "WindowedStream", "cached", "dead_letter", "exit_code", "fail", "retry",
-    "skip", "stateful", "windowed",
+    "ProcessingTimeTimer", "ProducerRecord", "QueryClient", "QueryEntry", "RecordErrors", "ReduceFunction", "ReducingState",
+    "ReducingStateDescriptor", "Registry", "RestartStrategies", "RuntimeContext", "SimpleStringSchema",
+    "SlidingEventTimeWindows", "SlidingProcessingTimeWindows", "StateError", "StateQuery", "StateTtlConfig", "StateVisibility",
+    "StatusError", "StoppedError", "StreamExecutionEnvironment", "Sum", "Text", "TimeDomain", "TimeWindow", "Timer",
+    "TimerService", "TimestampAssigner", "ToList", "TooLargeError", "TumblingEventTimeWindows", "TumblingProcessingTimeWindows",
+    "UpdateType", "ValueState", "ValueStateDescriptor", "WatermarkStrategy", "WindowedStream", "cached", "dead_letter",
+    "exit_code", "fail", "retry", "skip", "stateful", "windowed",
 ]

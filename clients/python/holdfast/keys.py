@@ -109,6 +109,14 @@ def refused_key(state: str, codec: Codec, key: Any) -> StateError:
     return StateError(f"{state} has keys of the type {codec.type.__name__} (key_type=), and cannot have {given}")
 
 
+def encode_key(what: str, keys: Codec, key: Any) -> bytes:
+    """The bytes of a key. Raises StateError for one of another type."""
+    try:
+        return keys.encode(keys.hold(key))
+    except Exception:
+        raise refused_key(what, keys, key) from None
+
+
 def _stored_type(type_: type, texts: TextKeys | None) -> str:
     """What keys are for a node: equal names are equal bytes."""
     if texts is not None:

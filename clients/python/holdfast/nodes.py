@@ -10,6 +10,7 @@ import os
 import sys
 import threading
 import zlib
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -145,6 +146,13 @@ def find(addresses: list[str]) -> Nodes:
         log.warning("%s is ignored: %s", path, error)
     advice = "`holdfast cluster start` starts a cluster on this machine; HOLDFAST_ADDRESS names another one"
     return Nodes([DEFAULT_ADDRESS], tls, DEFAULT_ADDRESS, advice)
+
+
+def named_or_default(addresses: Iterable[str]) -> Nodes:
+    """Like `find`, but first checks the addresses, which default to those of HOLDFAST_ADDRESS."""
+    given = addresses or os.environ.get("HOLDFAST_ADDRESS", "")
+    named = [address.strip() for address in (given.split(",") if isinstance(given, str) else given) if address.strip()]
+    return find(check(named))
 
 
 def _local_file() -> Path | None:

@@ -12,7 +12,6 @@ them, and lie below the allowed roots of the node."""
 from __future__ import annotations
 
 import dataclasses
-import os
 import queue
 import struct
 import time
@@ -29,7 +28,7 @@ from ._proto import state_pb2 as pb
 from .codec import Codec, chunk, chunks
 from .descriptors import MapStateDescriptor, StateDescriptor
 from .errors import Details, HoldfastError, JobProgramError
-from .keys import map_keys, refused_key
+from .keys import encode_key, map_keys
 from .migration import Migrate, Migrations
 
 __all__ = ["Draft", "Entry", "Savepoint", "SavepointError", "StateWriter", "create", "open"]
@@ -87,9 +86,7 @@ def _url(path: str) -> str:
 
 def _connect(addresses: Iterable[str]) -> grpc.Channel:
     """A connection to the first node that answers."""
-    given = addresses or os.environ.get("HOLDFAST_ADDRESS", "")
-    named = [address.strip() for address in (given.split(",") if isinstance(given, str) else given) if address.strip()]
-    known, problems = nodes.find(nodes.check(named)), []
+    known, problems = nodes.named_or_default(addresses), []
     for address in known.known:
         channel = known.connect(address)
         try:
@@ -232,14 +229,6 @@ def _parts(kind: Any, timed: bool, value: bytes) -> Iterable[tuple[int, bytes, b
     return [(_TIME.unpack_from(value)[0], b"", value[_TIME.size :]) if timed else (0, b"", value)]
 
 
-def _key(what: str, keys: Codec, key: Any) -> bytes:
-    """The bytes of a key. Raises StateError for one of another type."""
-    try:
-        return keys.encode(keys.hold(key))
-    except Exception:
-        raise refused_key(what, keys, key) from None
-
-
 def _refused(error: Any) -> SavepointError:
     details = Details(error)
     return SavepointError(details.reason or details.code.name, details.message, details.metadata)
@@ -315,8 +304,9 @@ class Draft(_Closing):
         """Writes a map that every subtask gets."""
         spec, keys, values = _broadcast(name, key_type, type, type_version)
         self._change(operator_uid=operator, operator_states=[spec])
+        shown = f"operator state {name!r}"
         self._send(pb.WriteSnapshotRequest(entries=pb.EntriesOfState(operator_uid=operator, state_name=name, entries=[
-            pb.StateEntry(key=_key(f"operator state {name!r}", keys, key), value=values.encode(values.hold(value)), found=True)
+            pb.StateEntry(key=encode_key(shown, keys, key), value=values.encode(values.hold(value)), found=True)
             for key, value in entries.items()
         ])))
 
@@ -379,13 +369,13 @@ class StateWriter:
         self._draft.check_open()
         value = self._values.encode(self._values.hold(entry.value))
         if self._in_map is not None:
-            value = chunk(_key(f"state {self._batch.state_name!r}", self._in_map, entry.map_key)) + chunk(value)
+            value = chunk(encode_key(f"state {self._batch.state_name!r}", self._in_map, entry.map_key)) + chunk(value)
         elif self._kind == job.STATE_KIND_LIST:
             value = chunk(value)
         if self._timed:
             updated = time.time() if entry.updated is None else entry.updated.timestamp()
             value = _TIME.pack(round(updated * 1000)) + value
-        key = _key(f"operator {self._batch.operator_uid!r}", self._keys, entry.key)
+        key = encode_key(f"operator {self._batch.operator_uid!r}", self._keys, entry.key)
         self._batch.entries.add(key=key, value=value, key_group=entry.partition, found=True)
         self._bytes += len(key) + len(value)
         if self._bytes >= BATCH_BYTES:

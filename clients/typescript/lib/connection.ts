@@ -1,14 +1,12 @@
 // The thread that has the stream. It answers heartbeats and probes and finds another node, whatever user code does meanwhile.
 import { once } from "node:events"
-import { lstatSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { lstatSync, rmSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
-import * as http2 from "node:http2"
-import * as net from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
-import * as tls from "node:tls"
 import { type MessagePort, parentPort, workerData } from "node:worker_threads"
 import { Deliveries, type Delivery } from "./delivery.js"
-import { type Access, isLoopback } from "./environment.js"
+import { dial } from "./dial.js"
+import type { Access } from "./environment.js"
 import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunResponse } from "./generated/simple.js"
 import { type GrpcStream, openStream } from "./grpc.js"
 
@@ -31,7 +29,6 @@ const FINAL: Record<string, string> = { 7: "PERMISSION_DENIED", 12: "UNIMPLEMENT
 const STOPPED = End.fromPartial({ exitStatus: 1, reason: "STOPPED", message: "the program was stopped" })
 /** The first byte of a RunResponse with a call, which only the program's thread decodes. */
 const CALL = 0x0a
-const WINDOW_BYTES = 16 * 1024 * 1024
 
 let [addresses, ready, stopping, streams] = [access.addresses, false, false, 0]
 /** Sends on the stream, once a node has answered on it. */
@@ -71,34 +68,9 @@ function finish(end: End): never {
   process.exit() // of this thread
 }
 
-function dial(address: string): { socket: net.Socket; secure: boolean; token(): string | undefined } {
-  const path = address.startsWith("unix://") ? address.slice("unix://".length) : undefined
-  const [, host = "", port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
-  const target = path ? { path } : { host, port: Number(port), noDelay: true }
-  const secure = !!access.tls.ca && (!path || !!access.tls.serverName)
-  const own = () => (access.tokenFile ? readFileSync(access.tokenFile, "utf8") : access.token)
-  const token = () => (secure || path || isLoopback(address) ? own()?.trim() : undefined)
-  if (!secure) return { socket: net.connect(target), secure, token }
-  const [ca, cert, key] = [access.tls.ca, access.tls.cert, access.tls.key].map((file) => (file ? readFileSync(file) : undefined))
-  const name = access.tls.serverName || host
-  const identity = {
-    servername: net.isIP(name) ? undefined : name,
-    checkServerIdentity: (_: string, peer: tls.PeerCertificate) => tls.checkServerIdentity(name, peer),
-  }
-  return {
-    socket: tls.connect({ ...target, ...identity, ca, cert, key, minVersion: "TLSv1.3", ALPNProtocols: ["h2"] }),
-    secure,
-    token,
-  }
-}
-
 /** Runs one stream. It ends the thread, or throws why the stream broke. */
 async function converse(address: string, stream: number): Promise<never> {
-  const { socket, secure, token } = dial(address)
-  const options = { createConnection: () => socket, settings: { initialWindowSize: WINDOW_BYTES }, maxSessionMemory: 1024 }
-  const session = http2.connect(`${secure ? "https" : "http"}://${address.startsWith("unix:") ? "localhost" : address}`, options)
-  session.on("error", () => {}) // the request gets it too
-  session.on("connect", () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES))
+  const { session, token, destroy } = dial(address, access)
   const giveUpAfter = (ms: number) => setTimeout(() => session.destroy(new Error(`nothing has come for ${ms} ms`)), ms)
   let silence = giveUpAfter(10_000)
   let request: GrpcStream | undefined
@@ -137,8 +109,7 @@ async function converse(address: string, stream: number): Promise<never> {
   } finally {
     clearTimeout(silence)
     deliveries.stop()
-    session.destroy()
-    socket.destroy()
+    destroy()
   }
 }
 

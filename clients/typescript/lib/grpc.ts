@@ -8,8 +8,10 @@ export interface GrpcStream {
   write(message: Uint8Array): void
   /** Yields the node's messages, and calls `heard` whenever bytes arrive. */
   messages(heard?: () => void): AsyncGenerator<Uint8Array>
-  /** Returns the status with which the node has ended the stream. Both fields are empty until then. */
-  status(): { code: string; text: string }
+  /** Returns the status with which the node has ended the stream. All fields are empty until then. */
+  status(): { code: string; text: string; reason: string }
+  /** Says that no further message will be written. */
+  end(): void
   cancel(): void
 }
 
@@ -51,7 +53,12 @@ export function openStream(session: ClientHttp2Session, method: string, token?: 
       if (request.writable) request.write(frame)
     },
     messages: (heard) => messages(request, heard),
-    status: () => ({ code: String(headers["grpc-status"] ?? ""), text: decodePercent(String(headers["grpc-message"] ?? "")) }),
+    status: () => ({
+      code: String(headers["grpc-status"] ?? ""),
+      text: decodePercent(String(headers["grpc-message"] ?? "")),
+      reason: String(headers["holdfast-reason"] ?? ""),
+    }),
+    end: () => void request.end(),
     cancel: () => request.close(constants.NGHTTP2_CANCEL),
   }
 }

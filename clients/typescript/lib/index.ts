@@ -26,6 +26,7 @@ export type { KafkaMessage, KafkaOffsets, KafkaRecord, KafkaSinkOptions, KafkaSo
 export { type RecordErrorAction, type RetryOptions, retry } from "./policies.js"
 export type { PostgresSinkOptions } from "./postgres.js"
 export type { ProcessFunction, ProcessOptions } from "./process.js"
+export { type MapQuery, QueryClient, type QueryEntry, type QueryTarget, type StateQuery } from "./queries.js"
 export type { FieldType, Infer, RowType, UntypedRow } from "./rows.js"
 export {
   anyJson,

@@ -60,6 +60,8 @@ export interface StateOptions<T> {
 export interface Declaration<S> {
   readonly spec: State
   open(table: Table): S
+  /** How a query decodes a value, an element or an entry. Programs do not use it. */
+  readonly stored?: { read(data: Buffer): unknown; mapKeys?: Codec<unknown> }
 }
 /** The states of a function, by their names. */
 export type Declarations = Record<string, Declaration<unknown>>
@@ -130,7 +132,8 @@ export function converted<Old, T>(codec: Codec<Old>, convert: (old: Old) => T): 
 
 type Opener<T, S> = (table: Table, write: (value: T) => Buffer, read: (data: Buffer) => T) => S
 
-function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, open: Opener<T, S>, mapKeyType = "") {
+function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, open: Opener<T, S>, mapKeys?: Codec<unknown>) {
+  const mapKeyType = mapKeys?.type
   const { ttl, version = 0, migrate = {} } = options
   const migrates = Object.fromEntries(Object.entries(migrate).map(([older, { type }]) => [older, type]))
   const spec = State.fromPartial({ kind, type: codec.type, mapKeyType, typeVersion: version, migrates, ttlMs: duration(ttl?.ms) })
@@ -148,7 +151,7 @@ function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, op
     const found = data.readUInt32LE(0)
     return (found === version ? codec : (migrate[found] ?? refuse(found, "a version in migrate"))).decode(data, 4, data.length)
   }
-  return { spec, open: (table: Table) => open(table, write, read) }
+  return { spec, open: (table: Table) => open(table, write, read), stored: { read, mapKeys } }
 }
 
 const asGiven = (given: Buffer | null) => given
@@ -258,12 +261,13 @@ function folding<In, A, Out>(
   options: StateOptions<A>,
   add: (held: A | undefined, value: In) => A,
   result: (held: A) => Out,
-) {
-  return declare(kind, codec, options, (...access): FoldingState<In, Out> => {
+): Declaration<FoldingState<In, Out>> {
+  const declared = declare(kind, codec, options, (...access): FoldingState<In, Out> => {
     const state = openValue(...access)
     const get = (held = state.get()) => (held === undefined ? undefined : result(held))
     return { get: () => get(), add: (value) => state.set(add(state.get(), value)), clear: state.clear }
   })
+  return { ...declared, stored: { read: (data) => result(declared.stored.read(data)) } }
 }
 
 /** A value for each key. */
@@ -276,7 +280,7 @@ export const list = <T>(codec: Codec<T>, options: StateOptions<T> = {}): Declara
 
 /** A map for each key. Of a large map, `get` and `has` fetch single entries. */
 export const map = <K, V>(keys: Codec<K>, values: Codec<V>, options: StateOptions<V> = {}): Declaration<MapState<K, V>> =>
-  declare(Kind.MAP, values, options, (...access) => openMap(keys, ...access), keys.type)
+  declare(Kind.MAP, values, options, (...access) => openMap(keys, ...access), keys)
 
 /** One value for each key, to which `reduce` has combined all values that were added. */
 export const reducing = <T>(codec: Codec<T>, reduce: (a: T, b: T) => T, options: StateOptions<T> = {}) =>
@@ -307,4 +311,4 @@ export const operatorList = <T>(codec: Codec<T>, { union = false } = {}): Declar
 
 /** A map that is the same in all subtasks, as long as only the function of a broadcast stream changes it. */
 export const broadcastMap = <K, V>(keys: Codec<K>, values: Codec<V>): Declaration<MapState<K, V>> =>
-  declare(Kind.BROADCAST, values, {}, (...access) => openMap(keys, ...access), keys.type)
+  declare(Kind.BROADCAST, values, {}, (...access) => openMap(keys, ...access), keys)

@@ -1,0 +1,18 @@
+package io.holdfast;
+
+import java.io.IOException;
+
+/** A node has refused a query, or none has answered in time. */
+public final class QueryException extends IOException {
+    private final String reason;
+
+    public QueryException(String reason, String message) {
+        super(reason + ": " + message);
+        this.reason = reason;
+    }
+
+    /** Returns a reason from docs/errors.md such as {@code STATE_NOT_FOUND}, or else the name of a gRPC status. */
+    public String getReason() {
+        return reason;
+    }
+}

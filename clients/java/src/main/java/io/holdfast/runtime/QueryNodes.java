@@ -1,0 +1,122 @@
+package io.holdfast.runtime;
+
+import io.grpc.*;
+import io.holdfast.QueryException;
+import io.holdfast.simple.v1.QueryRequest;
+import io.holdfast.simple.v1.QueryResponse;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.*;
+import java.util.concurrent.*;
+
+/** Sends queries to one node, and moves to the next one when that node fails. It is thread-safe. */
+public final class QueryNodes {
+    /** The outcome of one call, once {@code closed} is open. */
+    private static final class Reply extends ClientCall.Listener<QueryResponse> {
+        final CountDownLatch closed = new CountDownLatch(1);
+        QueryResponse answer;
+        Status status;
+        String reason;
+
+        @Override
+        public void onMessage(QueryResponse message) {
+            answer = message;
+        }
+
+        @Override
+        public void onClose(Status end, Metadata trailers) {
+            status = end;
+            reason = trailers.get(REASON);
+            closed.countDown();
+        }
+
+        QueryException failure() {
+            return new QueryException(Objects.requireNonNullElse(reason, status.getCode().name()),
+                    status.getDescription() + (status.getCause() == null ? "" : ": " + status.getCause().getMessage()));
+        }
+    }
+
+    private static final MethodDescriptor<QueryRequest, QueryResponse> QUERY =
+            Connection.method("QueryService/Query", QueryRequest.parser(), QueryResponse.parser());
+    private static final Metadata.Key<String> REASON = Metadata.Key.of("holdfast-reason", Metadata.ASCII_STRING_MARSHALLER);
+    private static final Set<Status.Code> RETRIED =
+            Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.UNIMPLEMENTED);
+    private static final int TRY_SECONDS = 10;
+    private static final int PAUSE_MS = 100;
+
+    private final Endpoint endpoint;
+    private final List<String> addresses;
+    private final Duration timeout;
+    private final Map<String, ManagedChannel> channels = new HashMap<>();
+    private volatile int current;
+
+    public QueryNodes(Map<String, String> variables, Duration timeout) {
+        endpoint = new Endpoint(variables);
+        addresses = List.copyOf(endpoint.addresses);
+        current = ThreadLocalRandom.current().nextInt(addresses.size());
+        this.timeout = timeout;
+    }
+
+    /** Returns the first answer of a node. */
+    public QueryResponse send(QueryRequest request) throws IOException {
+        try {
+            return tryAll(request, Deadline.after(timeout.toMillis(), TimeUnit.MILLISECONDS));
+        } catch (GeneralSecurityException e) {
+            throw new IOException("the files for TLS cannot be used: " + e.getMessage(), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the query was interrupted");
+        }
+    }
+
+    private QueryResponse tryAll(QueryRequest request, Deadline end) throws IOException, GeneralSecurityException, InterruptedException {
+        Reply cause = null;
+        for (int first = current, tries = 0, tooOld = 0; cause == null || !end.isExpired(); tries++) {
+            int at = (first + tries) % addresses.size();
+            Reply reply = ask(addresses.get(at), request, end.minimum(Deadline.after(TRY_SECONDS, TimeUnit.SECONDS)));
+            if (reply.answer != null) {
+                return reply.answer;
+            }
+            tooOld = reply.status.getCode() == Status.Code.UNIMPLEMENTED ? tooOld + 1 : 0;
+            if (!RETRIED.contains(reply.status.getCode()) || tooOld == addresses.size()) {
+                throw reply.failure();
+            }
+            cause = cause == null || reply.reason != null ? reply : cause; // a node says more than a broken connection
+            current = at + 1;
+            disconnect(addresses.get(at));
+            if ((tries + 1) % addresses.size() == 0) {
+                Thread.sleep(PAUSE_MS);
+            }
+        }
+        throw cause.failure();
+    }
+
+    private Reply ask(String node, QueryRequest request, Deadline end) throws IOException, GeneralSecurityException, InterruptedException {
+        Reply reply = new Reply();
+        ClientCall<QueryRequest, QueryResponse> call = channel(node).newCall(QUERY, CallOptions.DEFAULT.withDeadline(end));
+        call.start(reply, endpoint.headers(node));
+        call.request(1);
+        call.sendMessage(request);
+        call.halfClose();
+        reply.closed.await();
+        return reply;
+    }
+
+    private synchronized ManagedChannel channel(String address) throws IOException, GeneralSecurityException {
+        if (!channels.containsKey(address)) {
+            channels.put(address, endpoint.connect(address));
+        }
+        return channels.get(address);
+    }
+
+    private synchronized void disconnect(String address) {
+        Optional.ofNullable(channels.remove(address)).ifPresent(ManagedChannel::shutdown);
+    }
+
+    /** Closes the connections once their queries are answered. */
+    public void close() {
+        addresses.forEach(this::disconnect);
+    }
+}
