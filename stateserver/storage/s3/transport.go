@@ -24,6 +24,7 @@ func newTransport(secure bool, timeout time.Duration) (*http.Transport, error) {
 	if err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
+	t.MaxIdleConnsPerHost = t.MaxIdleConns // a subtask reads up to 64 ranges at a time
 	dialer := &net.Dialer{Timeout: min(dialTimeout, timeout), KeepAlive: 30 * time.Second}
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dialer.DialContext(ctx, network, address)

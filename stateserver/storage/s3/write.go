@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/minio/minio-go/v7"
@@ -18,7 +19,10 @@ import (
 
 const (
 	// singlePut is up to which size a file is one request; larger ones are multipart.
-	singlePut = 5 << 20
+	singlePut = 10 << 20
+
+	// A file that outgrows smallFile moves into one of the buffers.
+	smallFile = 1 << 20
 
 	// partSize times the 10,000 parts that S3 allows is the largest file, 156 GiB.
 	partSize = 16 << 20
@@ -26,6 +30,9 @@ const (
 	// partsAtOnce are uploaded at a time, for each file that is written.
 	partsAtOnce = 2
 )
+
+// buffers have room for a file of one request.
+var buffers = sync.Pool{New: func() any { return new([singlePut]byte) }}
 
 // errGivenUp ends an upload.
 var errGivenUp = errors.New("the upload was aborted")
@@ -38,9 +45,10 @@ type writer struct {
 	name string
 	done bool
 
-	first []byte
-	pipe  *io.PipeWriter // set: the upload runs
-	ended chan error     // the upload's result
+	first  []byte
+	buffer *[singlePut]byte // holds first, or nil
+	pipe   *io.PipeWriter   // set: the upload runs
+	ended  chan error       // the upload's result
 }
 
 // Create begins a file. Nothing is sent yet.
@@ -60,6 +68,10 @@ func (w *writer) Write(p []byte) (int, error) {
 	}
 	if w.pipe == nil {
 		if len(w.first)+len(p) <= singlePut {
+			if w.buffer == nil && len(w.first)+len(p) > smallFile {
+				w.buffer = buffers.Get().(*[singlePut]byte)
+				w.first = append(w.buffer[:0], w.first...)
+			}
 			w.first = append(w.first, p...)
 			return len(p), nil
 		}
@@ -75,7 +87,7 @@ func (w *writer) start() {
 	r, pipe := io.Pipe()
 	w.pipe, w.ended = pipe, make(chan error, 1)
 	body := io.MultiReader(bytes.NewReader(w.first), r)
-	w.first = nil
+	w.first, w.buffer = nil, nil
 	go func() {
 		opts := w.b.options()
 		opts.NumThreads, opts.ConcurrentStreamParts = partsAtOnce, true
@@ -138,7 +150,10 @@ func (w *writer) Commit() error {
 		if wantsMD5(err) && !w.b.s.md5.Swap(true) {
 			err = w.putFirst()
 		}
-		w.first = nil
+		if err == nil && w.buffer != nil { // a failed request may still be reading it
+			buffers.Put(w.buffer)
+		}
+		w.first, w.buffer = nil, nil
 		return w.b.wrap("commit", w.name, err)
 	}
 	_ = w.pipe.Close() // it never fails

@@ -30,7 +30,7 @@ type Config struct {
 
 // begun is how many bytes a storage has taken some of before Commit, whatever it
 // collects first.
-const begun = 6 << 20
+const begun = 11 << 20
 
 // Run is the suite that every storage of files passes.
 func Run(t *testing.T, c Config) {
