@@ -1,11 +1,13 @@
 package rocksdb
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -33,6 +35,9 @@ func (d *disk) swallow(name string, err error) error {
 }
 
 func (d *disk) wrap(name string, f vfs.File, err error) (vfs.File, error) {
+	if err == nil && strings.HasSuffix(name, ".sst") {
+		return newTableWriter(&file{File: f, d: d, name: name}), nil
+	}
 	if err == nil {
 		return &file{File: f, d: d, name: name}, nil
 	}
@@ -138,6 +143,37 @@ func (f *file) SyncTo(int64) (bool, error) { return false, nil }
 
 // Close implements vfs.File.
 func (f *file) Close() error { return f.d.swallow(f.name, f.File.Close()) }
+
+// ioBytes is how much of a table is written, or read in sequence, with one system call. Pebble would make a call for each block.
+const ioBytes = 128 << 10
+
+var writeBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, ioBytes) }}
+
+// tableWriter is a new table. Nobody reads it before it is closed.
+type tableWriter struct {
+	*file
+	buffer *bufio.Writer
+}
+
+func newTableWriter(f *file) *tableWriter {
+	w := &tableWriter{f, writeBuffers.Get().(*bufio.Writer)}
+	w.buffer.Reset(f)
+	return w
+}
+
+// Write implements vfs.File.
+func (w *tableWriter) Write(p []byte) (int, error) { return w.buffer.Write(p) }
+
+// Close implements vfs.File.
+func (w *tableWriter) Close() (err error) {
+	if w.buffer != nil {
+		err = w.buffer.Flush()
+		w.buffer.Reset(nil)
+		writeBuffers.Put(w.buffer)
+		w.buffer = nil
+	}
+	return errors.Join(err, w.file.Close())
+}
 
 // nowhere stands for a file that could not be created.
 type nowhere struct{ name string }

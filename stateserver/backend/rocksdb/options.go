@@ -27,12 +27,15 @@ func (t *tree) options() *pebble.Options {
 		DisableWAL:                  true, // a checkpoint is what survives, not the working state
 		NoSyncOnClose:               true,
 		MemTableStopWritesThreshold: memTables,
+		L0CompactionThreshold:       8,  // four overlapping flushes, as in RocksDB
+		L0CompactionFileThreshold:   64, // or keys that arrive in order would pile up there
 		L0StopWritesThreshold:       64,
 		MaxManifestFileSize:         1 << 20, // it is part of each checkpoint
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		Logger:                      &logger{log: t.fs.log, fail: t.fail},
 		EventListener:               t.events(),
 	}
+	o.Experimental.ReadSamplingMultiplier = -1 // reads cause no compactions, whose tables would have to be uploaded
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -65,10 +66,13 @@ const (
 // tableFile implements vfs.File for reading a table.
 type tableFile struct {
 	nowhere
-	t          *table
-	life       *life
-	r          *filestore.Reader // nil for an inline table
+	t    *table
+	life *life
+	r    *filestore.Reader // nil for an inline table
+	// A sequential file has one user at a time. Its buffer has the bytes from bufferAt on.
 	sequential bool
+	buffer     []byte
+	bufferAt   int64
 	// prefetchFrom and prefetchTo are the range that Pebble has announced last.
 	prefetchFrom, prefetchTo atomic.Int64
 }
@@ -83,8 +87,25 @@ func (t *table) open(l *life, opts ...vfs.OpenOption) *tableFile {
 	return f
 }
 
-// ReadAt implements vfs.File. It applies rule F3: Pebble sees an error only when the state is lost or closing.
+// ReadAt implements vfs.File.
 func (f *tableFile) ReadAt(p []byte, offset int64) (int, error) {
+	end := offset + int64(len(p))
+	if !f.sequential || len(p) > ioBytes/2 || offset < 0 || end > f.t.size {
+		return f.readPatiently(p, offset)
+	}
+	if offset < f.bufferAt || end > f.bufferAt+int64(len(f.buffer)) {
+		size := int(min(ioBytes, f.t.size-offset))
+		f.buffer = slices.Grow(f.buffer[:0], size)
+		if _, err := f.readPatiently(f.buffer[:size], offset); err != nil {
+			return 0, err
+		}
+		f.buffer, f.bufferAt = f.buffer[:size], offset
+	}
+	return copy(p, f.buffer[offset-f.bufferAt:]), nil
+}
+
+// readPatiently applies rule F3: Pebble sees an error only when the state is lost or closing.
+func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 	l := f.life
 	for pause := retryFirst; ; pause = min(2*pause, retryMost) {
 		began := time.Now()
