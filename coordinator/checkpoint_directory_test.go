@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -24,11 +25,15 @@ type family struct {
 	// stored has the files of the storage by their paths. promised are the files of the newest checkpoint, if the user retains it.
 	stored   map[string]bool
 	promised []string
-	jobs     int
+	// unpublished are the files of output in completed checkpoints.
+	unpublished []string
+	// lagging are the machines of nodes whose logs have stopped.
+	lagging []*Machine
+	jobs    int
 }
 
 func newFamily(t *testing.T, r *rapid.T, retention holdfastv1.CheckpointRetention) *family {
-	f := &family{Log: NewLog(t), r: r, spec: OnDisk(CoPartitioned(CounterSpec("count"), 2)), stored: map[string]bool{}}
+	f := &family{Log: NewLog(t), r: r, spec: OnDisk(WithSink(CoPartitioned(CounterSpec("count"), 2))), stored: map[string]bool{}}
 	f.SetVersion(feature.SharedFiles.Version())
 	f.Hosts()
 	f.spec.Checkpoint.Retention, f.spec.Checkpoint.Incremental = retention, true
@@ -62,7 +67,7 @@ func (f *family) checkpoint() {
 		return
 	}
 	n := f.Must(Begin(j.JobId)).CheckpointId
-	var named []string
+	var named, output []string
 	for i, st := range j.Vertices[0].Subtasks {
 		base, inBase := f.M.BaseOf(st.Id)
 		handles := []*holdfastv1.StateHandle{file(sst(st.FencingToken, 0, st.Id, fmt.Sprint("early", n)), false)}
@@ -85,15 +90,50 @@ func (f *family) checkpoint() {
 		ack := HostAck(st.Id, st.FencingToken, n, base)
 		ack.Positions[0].Partition = uint32(i)
 		ack.Handles, ack.Runs = ShortenHandles(handles, inBase)
+		unit := OutputFile(st.FencingToken, n, st.Id, 1)
+		f.stored[directoryID(j)+"/"+unit], output = true, append(output, directoryID(j)+"/"+unit)
+		f.Must(AckOutput(st.Id, st.FencingToken, n, fileOutput("sink", 1, unit, "row")))
+		f.Must(ackPart(st.Id, st.FencingToken, n, 0, ack.Handles[0]))
+		ack.Parts, ack.Handles = 1, ack.Handles[1:]
+		j = f.maybeInstallSnapshot().byID[j.JobId]
 		f.Must(AckOnHost(ack))
+		f.Must(AckOnHost(ack)) // perhaps after its base is gone
 		got := ackOf(remembered(j, n), st.Id).Handles
-		if len(ack.Handles) != 3 || !slices.EqualFunc(got, handles, func(a, b *holdfastv1.StateHandle) bool { return proto.Equal(a, b) }) {
+		if len(ack.Handles) != 2 || !slices.EqualFunc(got, handles, func(a, b *holdfastv1.StateHandle) bool { return proto.Equal(a, b) }) {
 			f.r.Fatalf("an ack with %d handles has become %v, want %v", len(ack.Handles), got, handles)
 		}
 	}
+	f.unpublished = append(f.unpublished, output...)
 	if j.Spec.Checkpoint.Retention == holdfastv1.CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION {
 		f.promised = named
 	}
+}
+
+// maybeInstallSnapshot sometimes continues on another node, and leaves this one behind.
+func (f *family) maybeInstallSnapshot() *Machine {
+	if rapid.IntRange(0, 7).Draw(f.r, "snapshot") == 7 {
+		m, err := RestoreMachine(f.Keyed, f.M.Records())
+		require.NoError(f.T, err)
+		f.M, f.lagging = m, append(f.lagging, f.M)
+	}
+	return f.M
+}
+
+// publish publishes all output.
+func (f *family) publish() {
+	for _, j := range f.M.jobs {
+		for _, s := range slices.Clone(j.Sinks) {
+			token := f.Do(assignPublishers(j.JobId, publisher(s.Id, s.Token, "node", "inc"))).FencingToken
+			f.Do(sinkOpened(j.JobId, s.Id, token))
+			if len(s.Units) > 0 {
+				f.Must(SinkPublished(j.JobId, s.Id, token, newestUnit(s)))
+			}
+			if s.Close {
+				f.Must(sinkClosed(j.JobId, s.Id, token))
+			}
+		}
+	}
+	f.unpublished = nil
 }
 
 // cleanUp does the work of the leader.
@@ -119,11 +159,17 @@ func (f *family) cleanUp() {
 		c.GetFilesDeleted().JobId = d.JobID
 		f.Must(c)
 	}
-	for _, d := range f.M.JobDirectories() {
+	for _, m := range append(slices.Clip(f.lagging), f.M) {
+		f.collect(m)
+	}
+}
+
+func (f *family) collect(m *Machine) {
+	for _, d := range m.JobDirectories() {
 		for path := range f.stored {
 			name, ok := strings.CutPrefix(path, d.DirectoryID+"/")
-			shared := f.M.byID[d.JobID].SharedDirectoryId != "" // the log knows what its manifests name
-			if ok && (len(f.M.Orphans(d.JobID, []string{name})) > 0 || shared && len(f.M.OrphansOfEnded(d.JobID, []string{name}, nil)) > 0) {
+			shared := m.byID[d.JobID].SharedDirectoryId != "" // the log knows what its manifests name
+			if ok && (len(m.Orphans(d.JobID, []string{name})) > 0 || shared && len(m.OrphansOfEnded(d.JobID, []string{name}, nil)) > 0) {
 				delete(f.stored, path)
 			}
 		}
@@ -140,13 +186,16 @@ func (f *family) step() {
 	case 6:
 		to := 3 - j.Vertices[0].Parallelism
 		f.Do(RescaleJob(j.JobId, id, &holdfastv1.ParallelismOverride{OperatorUid: "source", Parallelism: to, Declared: 2},
-			&holdfastv1.ParallelismOverride{OperatorUid: "counter", Parallelism: to, Declared: 2}))
+			&holdfastv1.ParallelismOverride{OperatorUid: "counter", Parallelism: to, Declared: 2},
+			&holdfastv1.ParallelismOverride{OperatorUid: "sink", Parallelism: to, Declared: 2}))
 	case 7:
 		f.Do(dropState(rapid.SampledFrom(f.M.jobs).Draw(f.r, "job").JobId))
 	case 8:
 		f.Do(cancelKeeping(j.JobId))
 		f.cleanUp()
 		f.Do(continuing(f.spec, id, rapid.SampledFrom(f.M.jobs).Draw(f.r, "job").JobId, 0))
+	case 3, 9:
+		f.publish()
 	default:
 		f.checkpoint()
 	}
@@ -154,7 +203,7 @@ func (f *family) step() {
 }
 
 func (f *family) check() {
-	needed := slices.Clone(f.promised)
+	needed := slices.Concat(f.promised, f.unpublished)
 	for _, j := range f.M.jobs {
 		for _, id := range kept(j) {
 			for _, a := range remembered(j, id).Acks {
@@ -190,6 +239,9 @@ func TestSharedDirectory_Generations(t *testing.T) {
 			f.cleanUp()
 			f.check()
 		}
+		f.publish()
+		f.cleanUp()
+		f.check()
 		if f.promised == nil && len(f.stored) > 0 {
 			r.Fatalf("%v are left", f.stored)
 		}
@@ -197,6 +249,25 @@ func TestSharedDirectory_Generations(t *testing.T) {
 	if shared == 0 {
 		t.Error("no job has shared a directory")
 	}
+}
+
+// The log forgets ended jobs, whose files others still need.
+func TestSharedDirectory_ForgottenJobs(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		f := newFamily(t, r, holdfastv1.CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION)
+		for range 8 {
+			f.step()
+		}
+		last := f.Named("count").JobId
+		for i, c := range []*internalv1.Command{cancelKeeping(last), dropState(last), dropState("job1")} {
+			f.publish()
+			f.cleanUp()
+			f.endOthers(fmt.Sprint("other", i))
+			f.Do(c)
+			f.cleanUp()
+			f.check()
+		}
+	})
 }
 
 func TestAck_RunsBeyondTheBase(t *testing.T) {
