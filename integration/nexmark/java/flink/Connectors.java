@@ -122,7 +122,8 @@ public class Connectors {
             case "avro" -> count(avroCustomers(KnownSchema.SCHEMA));
             case "avro-key" -> count(avroCustomers(new Schema.Parser().parse(System.getenv("NEXMARK_KEY_SCHEMA"))));
             case "csv" -> count(file().map(order -> order.customer));
-            default -> throw new IllegalArgumentException("the query must be append, upsert, parquet, avro, avro-key or csv, got " + args[2]);
+            default -> throw new IllegalArgumentException(
+                    "the query must be append, upsert, parquet, avro, avro-key or csv, got " + args[2]);
         }
         env.execute(args[5] + "-" + pass);
     }

@@ -34,12 +34,14 @@ final class ParquetFiles {
         settings.set("parquet.write.int64.timestamp", "true");
         settings.set("parquet.timestamp.time.unit", "micros");
         RowType type = (RowType) LogicalTypeParser.parse(COLUMNS, ParquetFiles.class.getClassLoader());
-        orders.map(ParquetFiles::rowOf).sinkTo(FileSink.forBulkFormat(directory, ParquetRowDataBuilder.createWriterFactory(type, settings, true))
+        orders.map(ParquetFiles::rowOf)
+                .sinkTo(FileSink.forBulkFormat(directory, ParquetRowDataBuilder.createWriterFactory(type, settings, true))
                 .withBucketAssigner(new ByCountry()).withOutputFileConfig(new OutputFileConfig("part", ".parquet")).build());
     }
 
     private static RowData rowOf(Connectors.Order o) {
-        return GenericRowData.of(o.id, o.customer, StringData.fromString(o.product), o.quantity, DecimalData.fromBigDecimal(o.amount, 12, 2),
-                o.discount, o.paid, StringData.fromString(o.note), TimestampData.fromInstant(o.placed), StringData.fromString(o.country));
+        return GenericRowData.of(o.id, o.customer, StringData.fromString(o.product), o.quantity,
+                DecimalData.fromBigDecimal(o.amount, 12, 2), o.discount, o.paid, StringData.fromString(o.note),
+                TimestampData.fromInstant(o.placed), StringData.fromString(o.country));
     }
 }
