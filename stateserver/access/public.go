@@ -42,6 +42,12 @@ var publicFields = map[protoreflect.Name]string{
 	"ExceptionRecord":     "operator_uid node_id node_name process_id",
 	"Position":            "topic topic_id cluster_id",
 
+	// What programs report. The names of metrics are on the Prometheus endpoint too.
+	"Process":             "process_id host release client",
+	"FunctionTime":        "operator_uid function",
+	"Metric":              "operator_uid function group name",
+	"ListMetricsResponse": "silent_nodes",
+
 	// Checkpoints and savepoints.
 	"Checkpoint":                 "external_path savepoint_directory savepoint_path earlier_savepoint_paths",
 	"SubtaskAck":                 "operator_uid",

@@ -8,6 +8,9 @@ http:
     - {selector: holdfast.v1.JobService.Submit, post: "/api/v1/jobs", body: "*"}
     - {selector: holdfast.v1.JobService.Describe, get: "/api/v1/jobs/{job}"}
     - {selector: holdfast.v1.JobService.Watch, get: "/api/v1/jobs/{job}/watch"}
+    - {selector: holdfast.v1.JobService.ListMetrics, get: "/api/v1/jobs/{job}/metrics"}
+    - {selector: holdfast.v1.JobService.Peek, get: "/api/v1/jobs/{job}/operators/{operator}/peek"}
+    - {selector: holdfast.v1.JobService.ReadLogs, get: "/api/v1/jobs/{job}/logs"}
     - {selector: holdfast.v1.JobService.Attach, post: "/api/v1/jobs/{job}/attach", body: "*"}
     - {selector: holdfast.v1.JobService.Cancel, post: "/api/v1/jobs/{job}/cancel", body: "*"}
     - {selector: holdfast.v1.JobService.Resume, post: "/api/v1/jobs/{job}/resume", body: "*"}

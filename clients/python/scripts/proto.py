@@ -13,7 +13,7 @@ from grpc_tools import protoc
 
 CLIENT = pathlib.Path(__file__).resolve().parent.parent
 TO = CLIENT / "holdfast" / "_proto"
-PROTOS = [f"holdfast/v1/{name}.proto" for name in ("cluster", "error", "job", "metadata", "operator", "quota", "state")]
+PROTOS = [f"holdfast/v1/{name}.proto" for name in ("cluster", "error", "job", "metadata", "operator", "probe", "quota", "state")]
 PROTOS += ["holdfast/simple/v1/simple.proto", "status.proto"]
 
 CHANGES = [

@@ -11,7 +11,12 @@ import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunRespo
 import { type GrpcStream, openStream } from "./grpc.js"
 
 /** Streams are numbered, so that a late answer to a call of one never reaches the next. */
-export type ToProgram = { call: Uint8Array; stream: number } | { log: Log } | { broken: true } | { end: End } | Delivery
+export type ToProgram =
+  | { call: Uint8Array; stream: number }
+  | { log: Omit<Log, "timeMs"> }
+  | { broken: true }
+  | { end: End }
+  | Delivery
 export type ToConnection =
   { answer: Uint8Array; stream: number; reads?: boolean } | { delivered: Uint8Array; delivery: number } | { stop: true }
 /** Where the program's thread waits for the reply to a read. `count` counts the replies, and is -1 once this thread has ended. */

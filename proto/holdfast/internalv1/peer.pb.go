@@ -1003,7 +1003,9 @@ type OperatorStream struct {
 	// StreamAgent.agent, as a leader has told it.
 	Agent string `protobuf:"bytes,60,opt,name=agent,proto3" json:"agent,omitempty"`
 	// Set while the attempt of the stream restores its state or uploads it.
-	Transfer      *StreamTransfer `protobuf:"bytes,50,opt,name=transfer,proto3" json:"transfer,omitempty"`
+	Transfer *StreamTransfer `protobuf:"bytes,50,opt,name=transfer,proto3" json:"transfer,omitempty"`
+	// Hello.process, completed.
+	Process       *v1.Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1167,6 +1169,13 @@ func (x *OperatorStream) GetAgent() string {
 func (x *OperatorStream) GetTransfer() *StreamTransfer {
 	if x != nil {
 		return x.Transfer
+	}
+	return nil
+}
+
+func (x *OperatorStream) GetProcess() *v1.Process {
+	if x != nil {
+		return x.Process
 	}
 	return nil
 }
@@ -2344,6 +2353,207 @@ func (x *FindOffsetsResponse) GetFound() *v1.SplitsFound {
 	return nil
 }
 
+type InspectRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// Log lines and samples are kept by the job's name, so that they outlast its generations.
+	JobName string `protobuf:"bytes,2,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
+	// Types that are valid to be assigned to Wanted:
+	//
+	//	*InspectRequest_Metrics
+	//	*InspectRequest_LogLines
+	//	*InspectRequest_Peek
+	Wanted        isInspectRequest_Wanted `protobuf_oneof:"wanted"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InspectRequest) Reset() {
+	*x = InspectRequest{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InspectRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InspectRequest) ProtoMessage() {}
+
+func (x *InspectRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
+func (*InspectRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *InspectRequest) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *InspectRequest) GetJobName() string {
+	if x != nil {
+		return x.JobName
+	}
+	return ""
+}
+
+func (x *InspectRequest) GetWanted() isInspectRequest_Wanted {
+	if x != nil {
+		return x.Wanted
+	}
+	return nil
+}
+
+func (x *InspectRequest) GetMetrics() bool {
+	if x != nil {
+		if x, ok := x.Wanted.(*InspectRequest_Metrics); ok {
+			return x.Metrics
+		}
+	}
+	return false
+}
+
+func (x *InspectRequest) GetLogLines() bool {
+	if x != nil {
+		if x, ok := x.Wanted.(*InspectRequest_LogLines); ok {
+			return x.LogLines
+		}
+	}
+	return false
+}
+
+func (x *InspectRequest) GetPeek() *v1.Peek {
+	if x != nil {
+		if x, ok := x.Wanted.(*InspectRequest_Peek); ok {
+			return x.Peek
+		}
+	}
+	return nil
+}
+
+type isInspectRequest_Wanted interface {
+	isInspectRequest_Wanted()
+}
+
+type InspectRequest_Metrics struct {
+	Metrics bool `protobuf:"varint,3,opt,name=metrics,proto3,oneof"`
+}
+
+type InspectRequest_LogLines struct {
+	LogLines bool `protobuf:"varint,4,opt,name=log_lines,json=logLines,proto3,oneof"`
+}
+
+type InspectRequest_Peek struct {
+	Peek *v1.Peek `protobuf:"bytes,5,opt,name=peek,proto3,oneof"`
+}
+
+func (*InspectRequest_Metrics) isInspectRequest_Wanted() {}
+
+func (*InspectRequest_LogLines) isInspectRequest_Wanted() {}
+
+func (*InspectRequest_Peek) isInspectRequest_Wanted() {}
+
+type InspectResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Over the subtasks on the node.
+	Metrics          []*v1.JobMetric    `protobuf:"bytes,1,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	MetricsTruncated bool               `protobuf:"varint,2,opt,name=metrics_truncated,json=metricsTruncated,proto3" json:"metrics_truncated,omitempty"`
+	LogLines         []*v1.LogLine      `protobuf:"bytes,3,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
+	Samples          []*v1.RecordSample `protobuf:"bytes,4,rep,name=samples,proto3" json:"samples,omitempty"`
+	// Of a peek: the subtasks on the node that run the operator, and how many of them have a client that cannot sample.
+	Subtasks         uint32 `protobuf:"varint,5,opt,name=subtasks,proto3" json:"subtasks,omitempty"`
+	OutdatedSubtasks uint32 `protobuf:"varint,6,opt,name=outdated_subtasks,json=outdatedSubtasks,proto3" json:"outdated_subtasks,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *InspectResponse) Reset() {
+	*x = InspectResponse{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InspectResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InspectResponse) ProtoMessage() {}
+
+func (x *InspectResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
+func (*InspectResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *InspectResponse) GetMetrics() []*v1.JobMetric {
+	if x != nil {
+		return x.Metrics
+	}
+	return nil
+}
+
+func (x *InspectResponse) GetMetricsTruncated() bool {
+	if x != nil {
+		return x.MetricsTruncated
+	}
+	return false
+}
+
+func (x *InspectResponse) GetLogLines() []*v1.LogLine {
+	if x != nil {
+		return x.LogLines
+	}
+	return nil
+}
+
+func (x *InspectResponse) GetSamples() []*v1.RecordSample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+func (x *InspectResponse) GetSubtasks() uint32 {
+	if x != nil {
+		return x.Subtasks
+	}
+	return 0
+}
+
+func (x *InspectResponse) GetOutdatedSubtasks() uint32 {
+	if x != nil {
+		return x.OutdatedSubtasks
+	}
+	return 0
+}
+
 // MemoryWarning says how full the memory budget of a node is, and which job holds most of it.
 type MemoryWarning struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2356,7 +2566,7 @@ type MemoryWarning struct {
 
 func (x *MemoryWarning) Reset() {
 	*x = MemoryWarning{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2578,7 @@ func (x *MemoryWarning) String() string {
 func (*MemoryWarning) ProtoMessage() {}
 
 func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2591,7 @@ func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryWarning.ProtoReflect.Descriptor instead.
 func (*MemoryWarning) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *MemoryWarning) GetJobId() string {
@@ -2418,7 +2628,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2430,7 +2640,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2443,7 +2653,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReadFileRequest) GetSha256() []byte {
@@ -2477,7 +2687,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2489,7 +2699,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2502,7 +2712,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -2528,7 +2738,7 @@ type WriteKeyedStateRequest struct {
 
 func (x *WriteKeyedStateRequest) Reset() {
 	*x = WriteKeyedStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2750,7 @@ func (x *WriteKeyedStateRequest) String() string {
 func (*WriteKeyedStateRequest) ProtoMessage() {}
 
 func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2553,7 +2763,7 @@ func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateRequest.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WriteKeyedStateRequest) GetJobId() string {
@@ -2602,7 +2812,7 @@ type WriteKeyedStateResponse struct {
 
 func (x *WriteKeyedStateResponse) Reset() {
 	*x = WriteKeyedStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2614,7 +2824,7 @@ func (x *WriteKeyedStateResponse) String() string {
 func (*WriteKeyedStateResponse) ProtoMessage() {}
 
 func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2627,7 +2837,7 @@ func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateResponse.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WriteKeyedStateResponse) GetSnapshots() map[string]*v1.StateSnapshot {
@@ -2641,7 +2851,7 @@ var File_holdfast_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"]\n" +
+	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/probe.proto\"]\n" +
 	"\vJoinRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -2704,7 +2914,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x120\n" +
 	"\x06record\x18\x03 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x17\n" +
-	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\xef\x05\n" +
+	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\x9f\x06\n" +
 	"\x0eOperatorStream\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x15\n" +
@@ -2731,7 +2941,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTime\x12C\n" +
 	"\talignment\x18( \x01(\v2%.holdfast.internal.v1.StreamAlignmentR\talignment\x12\x14\n" +
 	"\x05agent\x18< \x01(\tR\x05agent\x12@\n" +
-	"\btransfer\x182 \x01(\v2$.holdfast.internal.v1.StreamTransferR\btransferB\r\n" +
+	"\btransfer\x182 \x01(\v2$.holdfast.internal.v1.StreamTransferR\btransfer\x12.\n" +
+	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocessB\r\n" +
 	"\v_task_slots\"\x83\x01\n" +
 	"\x0eStreamTransfer\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x14\n" +
@@ -2825,7 +3036,21 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x02to\x18\x03 \x01(\v2\x17.holdfast.v1.SeekTargetR\x02to\"]\n" +
 	"\x13FindOffsetsResponse\x12\x16\n" +
 	"\x06absent\x18\x01 \x01(\bR\x06absent\x12.\n" +
-	"\x05found\x18\x02 \x01(\v2\x18.holdfast.v1.SplitsFoundR\x05found\"P\n" +
+	"\x05found\x18\x02 \x01(\v2\x18.holdfast.v1.SplitsFoundR\x05found\"\xb0\x01\n" +
+	"\x0eInspectRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x19\n" +
+	"\bjob_name\x18\x02 \x01(\tR\ajobName\x12\x1a\n" +
+	"\ametrics\x18\x03 \x01(\bH\x00R\ametrics\x12\x1d\n" +
+	"\tlog_lines\x18\x04 \x01(\bH\x00R\blogLines\x12'\n" +
+	"\x04peek\x18\x05 \x01(\v2\x11.holdfast.v1.PeekH\x00R\x04peekB\b\n" +
+	"\x06wanted\"\xa1\x02\n" +
+	"\x0fInspectResponse\x120\n" +
+	"\ametrics\x18\x01 \x03(\v2\x16.holdfast.v1.JobMetricR\ametrics\x12+\n" +
+	"\x11metrics_truncated\x18\x02 \x01(\bR\x10metricsTruncated\x121\n" +
+	"\tlog_lines\x18\x03 \x03(\v2\x14.holdfast.v1.LogLineR\blogLines\x123\n" +
+	"\asamples\x18\x04 \x03(\v2\x19.holdfast.v1.RecordSampleR\asamples\x12\x1a\n" +
+	"\bsubtasks\x18\x05 \x01(\rR\bsubtasks\x12+\n" +
+	"\x11outdated_subtasks\x18\x06 \x01(\rR\x10outdatedSubtasks\"P\n" +
 	"\rMemoryWarning\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x04R\x04used\x12\x14\n" +
@@ -2847,7 +3072,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\tsnapshots\x18\x01 \x03(\v2<.holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntryR\tsnapshots\x1aX\n" +
 	"\x0eSnapshotsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
-	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x012\xf4\t\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x012\xcc\n" +
+	"\n" +
 	"\vPeerService\x12Z\n" +
 	"\aPropose\x12$.holdfast.internal.v1.ProposeRequest\x1a%.holdfast.internal.v1.ProposeResponse(\x010\x01\x12h\n" +
 	"\rReportStreams\x12*.holdfast.internal.v1.ReportStreamsRequest\x1a+.holdfast.internal.v1.ReportStreamsResponse\x12\\\n" +
@@ -2857,7 +3083,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\bReadFile\x12%.holdfast.internal.v1.ReadFileRequest\x1a&.holdfast.internal.v1.ReadFileResponse\x12p\n" +
 	"\x0fWriteKeyedState\x12,.holdfast.internal.v1.WriteKeyedStateRequest\x1a-.holdfast.internal.v1.WriteKeyedStateResponse0\x01\x12k\n" +
 	"\x0eCheckDirectory\x12+.holdfast.internal.v1.CheckDirectoryRequest\x1a,.holdfast.internal.v1.CheckDirectoryResponse\x12b\n" +
-	"\vFindOffsets\x12(.holdfast.internal.v1.FindOffsetsRequest\x1a).holdfast.internal.v1.FindOffsetsResponse\x12Y\n" +
+	"\vFindOffsets\x12(.holdfast.internal.v1.FindOffsetsRequest\x1a).holdfast.internal.v1.FindOffsetsResponse\x12V\n" +
+	"\aInspect\x12$.holdfast.internal.v1.InspectRequest\x1a%.holdfast.internal.v1.InspectResponse\x12Y\n" +
 	"\bExchange\x12#.holdfast.internal.v1.ExchangeFrame\x1a$.holdfast.internal.v1.ExchangeAnswer(\x010\x01\x12M\n" +
 	"\x04Join\x12!.holdfast.internal.v1.JoinRequest\x1a\".holdfast.internal.v1.JoinResponse\x12Y\n" +
 	"\bAddAgent\x12%.holdfast.internal.v1.AddAgentRequest\x1a&.holdfast.internal.v1.AddAgentResponse\x12b\n" +
@@ -2875,7 +3102,7 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*JoinRequest)(nil),             // 0: holdfast.internal.v1.JoinRequest
 	(*JoinResponse)(nil),            // 1: holdfast.internal.v1.JoinResponse
@@ -2911,78 +3138,92 @@ var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*CheckDirectoryResponse)(nil),  // 31: holdfast.internal.v1.CheckDirectoryResponse
 	(*FindOffsetsRequest)(nil),      // 32: holdfast.internal.v1.FindOffsetsRequest
 	(*FindOffsetsResponse)(nil),     // 33: holdfast.internal.v1.FindOffsetsResponse
-	(*MemoryWarning)(nil),           // 34: holdfast.internal.v1.MemoryWarning
-	(*ReadFileRequest)(nil),         // 35: holdfast.internal.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),        // 36: holdfast.internal.v1.ReadFileResponse
-	(*WriteKeyedStateRequest)(nil),  // 37: holdfast.internal.v1.WriteKeyedStateRequest
-	(*WriteKeyedStateResponse)(nil), // 38: holdfast.internal.v1.WriteKeyedStateResponse
-	nil,                             // 39: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	(*v1.OutputBatch)(nil),          // 40: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),           // 41: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),                // 42: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),          // 43: holdfast.v1.RecordPlace
-	(*v1.StateTransfer)(nil),        // 44: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),          // 45: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),           // 46: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),          // 47: holdfast.v1.SplitsFound
-	(*v1.StateSnapshot)(nil),        // 48: holdfast.v1.StateSnapshot
+	(*InspectRequest)(nil),          // 34: holdfast.internal.v1.InspectRequest
+	(*InspectResponse)(nil),         // 35: holdfast.internal.v1.InspectResponse
+	(*MemoryWarning)(nil),           // 36: holdfast.internal.v1.MemoryWarning
+	(*ReadFileRequest)(nil),         // 37: holdfast.internal.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),        // 38: holdfast.internal.v1.ReadFileResponse
+	(*WriteKeyedStateRequest)(nil),  // 39: holdfast.internal.v1.WriteKeyedStateRequest
+	(*WriteKeyedStateResponse)(nil), // 40: holdfast.internal.v1.WriteKeyedStateResponse
+	nil,                             // 41: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	(*v1.OutputBatch)(nil),          // 42: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),           // 43: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),                // 44: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),          // 45: holdfast.v1.RecordPlace
+	(*v1.Process)(nil),              // 46: holdfast.v1.Process
+	(*v1.StateTransfer)(nil),        // 47: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),          // 48: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),           // 49: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),          // 50: holdfast.v1.SplitsFound
+	(*v1.Peek)(nil),                 // 51: holdfast.v1.Peek
+	(*v1.JobMetric)(nil),            // 52: holdfast.v1.JobMetric
+	(*v1.LogLine)(nil),              // 53: holdfast.v1.LogLine
+	(*v1.RecordSample)(nil),         // 54: holdfast.v1.RecordSample
+	(*v1.StateSnapshot)(nil),        // 55: holdfast.v1.StateSnapshot
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	8,  // 1: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	7,  // 2: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	40, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	41, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	42, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	42, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	43, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	44, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
 	14, // 6: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
 	13, // 7: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	34, // 8: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
-	43, // 9: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	36, // 8: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
+	45, // 9: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
 	18, // 10: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
 	16, // 11: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
 	15, // 12: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	44, // 13: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	45, // 14: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	21, // 15: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	17, // 16: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
-	20, // 17: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	27, // 18: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	29, // 19: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	46, // 20: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	47, // 21: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	39, // 22: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	48, // 23: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
-	10, // 24: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	12, // 25: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	22, // 26: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	24, // 27: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	26, // 28: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	35, // 29: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
-	37, // 30: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
-	30, // 31: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	32, // 32: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	6,  // 33: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	0,  // 34: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	2,  // 35: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	4,  // 36: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	11, // 37: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	19, // 38: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	23, // 39: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	25, // 40: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	28, // 41: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	36, // 42: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
-	38, // 43: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
-	31, // 44: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	33, // 45: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	9,  // 46: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	1,  // 47: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	3,  // 48: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	5,  // 49: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	37, // [37:50] is the sub-list for method output_type
-	24, // [24:37] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	46, // 13: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
+	47, // 14: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	48, // 15: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	21, // 16: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	17, // 17: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	20, // 18: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	27, // 19: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	29, // 20: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	49, // 21: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	50, // 22: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	51, // 23: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
+	52, // 24: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
+	53, // 25: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
+	54, // 26: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
+	41, // 27: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	55, // 28: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
+	10, // 29: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	12, // 30: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	22, // 31: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	24, // 32: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	26, // 33: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	37, // 34: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
+	39, // 35: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
+	30, // 36: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	32, // 37: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	34, // 38: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
+	6,  // 39: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	0,  // 40: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	2,  // 41: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	4,  // 42: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	11, // 43: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	19, // 44: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	23, // 45: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	25, // 46: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	28, // 47: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	38, // 48: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
+	40, // 49: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
+	31, // 50: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	33, // 51: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	35, // 52: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
+	9,  // 53: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	1,  // 54: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	3,  // 55: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	5,  // 56: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	43, // [43:57] is the sub-list for method output_type
+	29, // [29:43] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -3004,13 +3245,18 @@ func file_holdfast_internal_v1_peer_proto_init() {
 	file_holdfast_internal_v1_peer_proto_msgTypes[26].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[28].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[34].OneofWrappers = []any{
+		(*InspectRequest_Metrics)(nil),
+		(*InspectRequest_LogLines)(nil),
+		(*InspectRequest_Peek)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,6 +28,7 @@ const (
 	PeerService_WriteKeyedState_FullMethodName = "/holdfast.internal.v1.PeerService/WriteKeyedState"
 	PeerService_CheckDirectory_FullMethodName  = "/holdfast.internal.v1.PeerService/CheckDirectory"
 	PeerService_FindOffsets_FullMethodName     = "/holdfast.internal.v1.PeerService/FindOffsets"
+	PeerService_Inspect_FullMethodName         = "/holdfast.internal.v1.PeerService/Inspect"
 	PeerService_Exchange_FullMethodName        = "/holdfast.internal.v1.PeerService/Exchange"
 	PeerService_Join_FullMethodName            = "/holdfast.internal.v1.PeerService/Join"
 	PeerService_AddAgent_FullMethodName        = "/holdfast.internal.v1.PeerService/AddAgent"
@@ -63,6 +64,8 @@ type PeerServiceClient interface {
 	CheckDirectory(ctx context.Context, in *CheckDirectoryRequest, opts ...grpc.CallOption) (*CheckDirectoryResponse, error)
 	// FindOffsets asks a process of a job whose stream is on the node where a source continues.
 	FindOffsets(ctx context.Context, in *FindOffsetsRequest, opts ...grpc.CallOption) (*FindOffsetsResponse, error)
+	// Inspect returns what the programs of a job have reported to the node.
+	Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error)
 	// Exchange brings records of subtasks whose streams are on the calling node to subtasks here. The answers give room for
 	// more. It has a connection of its own.
 	Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExchangeFrame, ExchangeAnswer], error)
@@ -184,6 +187,16 @@ func (c *peerServiceClient) FindOffsets(ctx context.Context, in *FindOffsetsRequ
 	return out, nil
 }
 
+func (c *peerServiceClient) Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InspectResponse)
+	err := c.cc.Invoke(ctx, PeerService_Inspect_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExchangeFrame, ExchangeAnswer], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &PeerService_ServiceDesc.Streams[2], PeerService_Exchange_FullMethodName, cOpts...)
@@ -256,6 +269,8 @@ type PeerServiceServer interface {
 	CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error)
 	// FindOffsets asks a process of a job whose stream is on the node where a source continues.
 	FindOffsets(context.Context, *FindOffsetsRequest) (*FindOffsetsResponse, error)
+	// Inspect returns what the programs of a job have reported to the node.
+	Inspect(context.Context, *InspectRequest) (*InspectResponse, error)
 	// Exchange brings records of subtasks whose streams are on the calling node to subtasks here. The answers give room for
 	// more. It has a connection of its own.
 	Exchange(grpc.BidiStreamingServer[ExchangeFrame, ExchangeAnswer]) error
@@ -301,6 +316,9 @@ func (UnimplementedPeerServiceServer) CheckDirectory(context.Context, *CheckDire
 }
 func (UnimplementedPeerServiceServer) FindOffsets(context.Context, *FindOffsetsRequest) (*FindOffsetsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FindOffsets not implemented")
+}
+func (UnimplementedPeerServiceServer) Inspect(context.Context, *InspectRequest) (*InspectResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Inspect not implemented")
 }
 func (UnimplementedPeerServiceServer) Exchange(grpc.BidiStreamingServer[ExchangeFrame, ExchangeAnswer]) error {
 	return status.Error(codes.Unimplemented, "method Exchange not implemented")
@@ -479,6 +497,24 @@ func _PeerService_FindOffsets_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_Inspect_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InspectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).Inspect(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_Inspect_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).Inspect(ctx, req.(*InspectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_Exchange_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(PeerServiceServer).Exchange(&grpc.GenericServerStream[ExchangeFrame, ExchangeAnswer]{ServerStream: stream})
 }
@@ -574,6 +610,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "FindOffsets",
 			Handler:    _PeerService_FindOffsets_Handler,
+		},
+		{
+			MethodName: "Inspect",
+			Handler:    _PeerService_Inspect_Handler,
 		},
 		{
 			MethodName: "Join",

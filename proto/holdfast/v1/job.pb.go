@@ -4297,7 +4297,9 @@ type JobDescription struct {
 	// The user who submitted the first generation, and whose quota the job counts against. Empty: nobody had signed in.
 	Owner string `protobuf:"bytes,40,opt,name=owner,proto3" json:"owner,omitempty"`
 	// What the job, its owner and the cluster use of their quotas, and the nodes whose memory is nearly full mostly because of this job.
-	Usage         []*Usage `protobuf:"bytes,41,rep,name=usage,proto3" json:"usage,omitempty"`
+	Usage []*Usage `protobuf:"bytes,41,rep,name=usage,proto3" json:"usage,omitempty"`
+	// The connected processes, and those of the exceptions that the leader still remembers.
+	Processes     []*Process `protobuf:"bytes,80,rep,name=processes,proto3" json:"processes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4433,6 +4435,13 @@ func (x *JobDescription) GetOwner() string {
 func (x *JobDescription) GetUsage() []*Usage {
 	if x != nil {
 		return x.Usage
+	}
+	return nil
+}
+
+func (x *JobDescription) GetProcesses() []*Process {
+	if x != nil {
+		return x.Processes
 	}
 	return nil
 }
@@ -5143,7 +5152,9 @@ type SubtaskFlow struct {
 	// How far the records alone have moved time (docs/time.md). Absent: as watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// Of the operators of the chain, since the attempt began. Empty in what JobService answers: see JobDescription.totals.
-	Totals        []*OperatorTotals `protobuf:"bytes,44,rep,name=totals,proto3" json:"totals,omitempty"`
+	Totals []*OperatorTotals `protobuf:"bytes,44,rep,name=totals,proto3" json:"totals,omitempty"`
+	// The functions of the chain. Empty if the client does not measure them.
+	Functions     []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5272,6 +5283,13 @@ func (x *SubtaskFlow) GetDataTimeMs() int64 {
 func (x *SubtaskFlow) GetTotals() []*OperatorTotals {
 	if x != nil {
 		return x.Totals
+	}
+	return nil
+}
+
+func (x *SubtaskFlow) GetFunctions() []*FunctionTime {
+	if x != nil {
+		return x.Functions
 	}
 	return nil
 }
@@ -8908,7 +8926,7 @@ var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/quota.proto\"\xb2\x03\n" +
+	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/probe.proto\x1a\x17holdfast/v1/quota.proto\"\xb2\x03\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\toperators\x18\x02 \x03(\v2\x15.holdfast.v1.OperatorR\toperators\x12=\n" +
@@ -9187,7 +9205,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fDescribeRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"A\n" +
 	"\x10DescribeResponse\x12-\n" +
-	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xf5\x05\n" +
+	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xa9\x06\n" +
 	"\x0eJobDescription\x121\n" +
 	"\asummary\x18\x01 \x01(\v2\x17.holdfast.v1.JobSummaryR\asummary\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12;\n" +
@@ -9206,7 +9224,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x15parallelism_overrides\x18\x1e \x03(\v2 .holdfast.v1.ParallelismOverrideR\x14parallelismOverrides\x123\n" +
 	"\x06totals\x18\x1f \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12\x14\n" +
 	"\x05owner\x18( \x01(\tR\x05owner\x12(\n" +
-	"\x05usage\x18) \x03(\v2\x12.holdfast.v1.UsageR\x05usage\"\x8a\x01\n" +
+	"\x05usage\x18) \x03(\v2\x12.holdfast.v1.UsageR\x05usage\x122\n" +
+	"\tprocesses\x18P \x03(\v2\x14.holdfast.v1.ProcessR\tprocesses\"\x8a\x01\n" +
 	"\x13ParallelismOverride\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\rR\vparallelism\x12\x1a\n" +
@@ -9279,7 +9298,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"totalBytes\x12\x18\n" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xfd\x06\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xb6\a\n" +
 	"\vSubtaskFlow\x121\n" +
 	"\x15records_in_per_second\x18\x01 \x01(\x01R\x12recordsInPerSecond\x122\n" +
 	"\x13bytes_in_per_second\x18\x02 \x01(\x01H\x00R\x10bytesInPerSecond\x88\x01\x01\x128\n" +
@@ -9296,7 +9315,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\flate_records\x18* \x01(\x04R\vlateRecords\x12%\n" +
 	"\fdata_time_ms\x18+ \x01(\x12H\bR\n" +
 	"dataTimeMs\x88\x01\x01\x123\n" +
-	"\x06totals\x18, \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totalsB\x16\n" +
+	"\x06totals\x18, \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x127\n" +
+	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctionsB\x16\n" +
 	"\x14_bytes_in_per_secondB\x19\n" +
 	"\x17_records_out_per_secondB\x17\n" +
 	"\x15_bytes_out_per_secondB\x15\n" +
@@ -9734,7 +9754,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18BARRIER_THEN_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15BARRIER_THEN_CONTINUE\x10\x01\x12\x18\n" +
 	"\x14BARRIER_THEN_SUSPEND\x10\x02\x12\x16\n" +
-	"\x12BARRIER_THEN_DRAIN\x10\x032\x98\x0e\n" +
+	"\x12BARRIER_THEN_DRAIN\x10\x032\xf0\x0f\n" +
 	"\n" +
 	"JobService\x12A\n" +
 	"\x06Submit\x12\x1a.holdfast.v1.SubmitRequest\x1a\x1b.holdfast.v1.SubmitResponse\x12A\n" +
@@ -9751,6 +9771,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fListCheckpoints\x12#.holdfast.v1.ListCheckpointsRequest\x1a$.holdfast.v1.ListCheckpointsResponse\x12e\n" +
 	"\x12DescribeCheckpoint\x12&.holdfast.v1.DescribeCheckpointRequest\x1a'.holdfast.v1.DescribeCheckpointResponse\x12@\n" +
 	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x01\x12P\n" +
+	"\vListMetrics\x12\x1f.holdfast.v1.ListMetricsRequest\x1a .holdfast.v1.ListMetricsResponse\x12;\n" +
+	"\x04Peek\x12\x18.holdfast.v1.PeekRequest\x1a\x19.holdfast.v1.PeekResponse\x12G\n" +
+	"\bReadLogs\x12\x1c.holdfast.v1.ReadLogsRequest\x1a\x1d.holdfast.v1.ReadLogsResponse\x12P\n" +
 	"\vResolveSink\x12\x1f.holdfast.v1.ResolveSinkRequest\x1a .holdfast.v1.ResolveSinkResponse\x12S\n" +
 	"\fRedirectSink\x12 .holdfast.v1.RedirectSinkRequest\x1a!.holdfast.v1.RedirectSinkResponse\x12V\n" +
 	"\rDiscardOutput\x12!.holdfast.v1.DiscardOutputRequest\x1a\".holdfast.v1.DiscardOutputResponse\x12M\n" +
@@ -9903,6 +9926,14 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	nil,                                // 123: holdfast.v1.RedirectSinkRequest.PropertiesEntry
 	(*Error)(nil),                      // 124: holdfast.v1.Error
 	(*Usage)(nil),                      // 125: holdfast.v1.Usage
+	(*Process)(nil),                    // 126: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 127: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 128: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 129: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 130: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 131: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 132: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 133: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	23,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -9966,102 +9997,110 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	59,  // 58: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
 	27,  // 59: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
 	125, // 60: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	15,  // 61: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	124, // 62: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	124, // 63: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	12,  // 64: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	69,  // 65: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	66,  // 66: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	64,  // 67: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	63,  // 68: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	65,  // 69: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	27,  // 70: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	124, // 71: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	16,  // 72: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 73: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 74: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	17,  // 75: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	91,  // 76: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	124, // 77: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	91,  // 78: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	68,  // 79: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	89,  // 80: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	91,  // 81: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	88,  // 82: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	90,  // 83: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	90,  // 84: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	90,  // 85: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	18,  // 86: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	19,  // 87: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	93,  // 88: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	124, // 89: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	20,  // 90: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	21,  // 91: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	124, // 92: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	69,  // 93: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	94,  // 94: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	92,  // 95: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	32,  // 96: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	27,  // 97: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	58,  // 98: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	122, // 99: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	123, // 100: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	113, // 101: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	112, // 102: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	114, // 103: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	69,  // 104: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	116, // 105: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	46,  // 106: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	49,  // 107: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	53,  // 108: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	56,  // 109: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	70,  // 110: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	72,  // 111: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	78,  // 112: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	76,  // 113: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	80,  // 114: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	74,  // 115: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	82,  // 116: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	84,  // 117: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	86,  // 118: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	95,  // 119: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	97,  // 120: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	99,  // 121: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	101, // 122: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	103, // 123: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	105, // 124: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	107, // 125: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	109, // 126: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	110, // 127: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	117, // 128: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	48,  // 129: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	51,  // 130: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	54,  // 131: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	57,  // 132: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	71,  // 133: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	73,  // 134: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	79,  // 135: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	77,  // 136: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	81,  // 137: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	75,  // 138: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	83,  // 139: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	85,  // 140: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	87,  // 141: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	96,  // 142: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	98,  // 143: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	100, // 144: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	102, // 145: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	104, // 146: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	106, // 147: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	108, // 148: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	115, // 149: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	111, // 150: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	118, // 151: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	129, // [129:152] is the sub-list for method output_type
-	106, // [106:129] is the sub-list for method input_type
-	106, // [106:106] is the sub-list for extension type_name
-	106, // [106:106] is the sub-list for extension extendee
-	0,   // [0:106] is the sub-list for field type_name
+	126, // 61: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	15,  // 62: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	124, // 63: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	124, // 64: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	12,  // 65: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	69,  // 66: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	66,  // 67: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	64,  // 68: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	63,  // 69: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	65,  // 70: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	27,  // 71: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	127, // 72: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	124, // 73: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	16,  // 74: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 75: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 76: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	17,  // 77: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	91,  // 78: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	124, // 79: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	91,  // 80: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	68,  // 81: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	89,  // 82: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	91,  // 83: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	88,  // 84: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	90,  // 85: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	90,  // 86: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	90,  // 87: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	18,  // 88: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	19,  // 89: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	93,  // 90: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	124, // 91: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	20,  // 92: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	21,  // 93: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	124, // 94: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	69,  // 95: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	94,  // 96: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	92,  // 97: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	32,  // 98: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	27,  // 99: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	58,  // 100: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	122, // 101: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	123, // 102: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	113, // 103: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	112, // 104: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	114, // 105: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	69,  // 106: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	116, // 107: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	46,  // 108: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	49,  // 109: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	53,  // 110: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	56,  // 111: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	70,  // 112: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	72,  // 113: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	78,  // 114: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	76,  // 115: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	80,  // 116: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	74,  // 117: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	82,  // 118: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	84,  // 119: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	86,  // 120: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	95,  // 121: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	128, // 122: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	129, // 123: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	130, // 124: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	97,  // 125: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	99,  // 126: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	101, // 127: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	103, // 128: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	105, // 129: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	107, // 130: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	109, // 131: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	110, // 132: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	117, // 133: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	48,  // 134: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	51,  // 135: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	54,  // 136: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	57,  // 137: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	71,  // 138: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	73,  // 139: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	79,  // 140: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	77,  // 141: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	81,  // 142: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	75,  // 143: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	83,  // 144: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	85,  // 145: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	87,  // 146: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	96,  // 147: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	131, // 148: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	132, // 149: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	133, // 150: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	98,  // 151: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	100, // 152: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	102, // 153: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	104, // 154: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	106, // 155: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	108, // 156: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	115, // 157: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	111, // 158: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	118, // 159: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	134, // [134:160] is the sub-list for method output_type
+	108, // [108:134] is the sub-list for method input_type
+	108, // [108:108] is the sub-list for extension type_name
+	108, // [108:108] is the sub-list for extension extendee
+	0,   // [0:108] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -10070,6 +10109,7 @@ func file_holdfast_v1_job_proto_init() {
 		return
 	}
 	file_holdfast_v1_error_proto_init()
+	file_holdfast_v1_probe_proto_init()
 	file_holdfast_v1_quota_proto_init()
 	file_holdfast_v1_job_proto_msgTypes[18].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),

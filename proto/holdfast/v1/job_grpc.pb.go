@@ -33,6 +33,9 @@ const (
 	JobService_ListCheckpoints_FullMethodName    = "/holdfast.v1.JobService/ListCheckpoints"
 	JobService_DescribeCheckpoint_FullMethodName = "/holdfast.v1.JobService/DescribeCheckpoint"
 	JobService_Watch_FullMethodName              = "/holdfast.v1.JobService/Watch"
+	JobService_ListMetrics_FullMethodName        = "/holdfast.v1.JobService/ListMetrics"
+	JobService_Peek_FullMethodName               = "/holdfast.v1.JobService/Peek"
+	JobService_ReadLogs_FullMethodName           = "/holdfast.v1.JobService/ReadLogs"
 	JobService_ResolveSink_FullMethodName        = "/holdfast.v1.JobService/ResolveSink"
 	JobService_RedirectSink_FullMethodName       = "/holdfast.v1.JobService/RedirectSink"
 	JobService_DiscardOutput_FullMethodName      = "/holdfast.v1.JobService/DiscardOutput"
@@ -81,6 +84,12 @@ type JobServiceClient interface {
 	DescribeCheckpoint(ctx context.Context, in *DescribeCheckpointRequest, opts ...grpc.CallOption) (*DescribeCheckpointResponse, error)
 	// Watch sends the job's description at once and at every change until it ends.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
+	// ListMetrics returns the metrics of the job's user code.
+	ListMetrics(ctx context.Context, in *ListMetricsRequest, opts ...grpc.CallOption) (*ListMetricsResponse, error)
+	// Peek returns a sample of the records that an operator emits next, and its newest late and failed records.
+	Peek(ctx context.Context, in *PeekRequest, opts ...grpc.CallOption) (*PeekResponse, error)
+	// ReadLogs returns the recent log lines of the job's programs.
+	ReadLogs(ctx context.Context, in *ReadLogsRequest, opts ...grpc.CallOption) (*ReadLogsResponse, error)
 	// ResolveSink decides for a sink whose marker is gone whether its newest output is in
 	// the topics.
 	ResolveSink(ctx context.Context, in *ResolveSinkRequest, opts ...grpc.CallOption) (*ResolveSinkResponse, error)
@@ -260,6 +269,36 @@ func (c *jobServiceClient) Watch(ctx context.Context, in *WatchRequest, opts ...
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type JobService_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 
+func (c *jobServiceClient) ListMetrics(ctx context.Context, in *ListMetricsRequest, opts ...grpc.CallOption) (*ListMetricsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListMetricsResponse)
+	err := c.cc.Invoke(ctx, JobService_ListMetrics_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobServiceClient) Peek(ctx context.Context, in *PeekRequest, opts ...grpc.CallOption) (*PeekResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PeekResponse)
+	err := c.cc.Invoke(ctx, JobService_Peek_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobServiceClient) ReadLogs(ctx context.Context, in *ReadLogsRequest, opts ...grpc.CallOption) (*ReadLogsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadLogsResponse)
+	err := c.cc.Invoke(ctx, JobService_ReadLogs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *jobServiceClient) ResolveSink(ctx context.Context, in *ResolveSinkRequest, opts ...grpc.CallOption) (*ResolveSinkResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ResolveSinkResponse)
@@ -387,6 +426,12 @@ type JobServiceServer interface {
 	DescribeCheckpoint(context.Context, *DescribeCheckpointRequest) (*DescribeCheckpointResponse, error)
 	// Watch sends the job's description at once and at every change until it ends.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
+	// ListMetrics returns the metrics of the job's user code.
+	ListMetrics(context.Context, *ListMetricsRequest) (*ListMetricsResponse, error)
+	// Peek returns a sample of the records that an operator emits next, and its newest late and failed records.
+	Peek(context.Context, *PeekRequest) (*PeekResponse, error)
+	// ReadLogs returns the recent log lines of the job's programs.
+	ReadLogs(context.Context, *ReadLogsRequest) (*ReadLogsResponse, error)
 	// ResolveSink decides for a sink whose marker is gone whether its newest output is in
 	// the topics.
 	ResolveSink(context.Context, *ResolveSinkRequest) (*ResolveSinkResponse, error)
@@ -458,6 +503,15 @@ func (UnimplementedJobServiceServer) DescribeCheckpoint(context.Context, *Descri
 }
 func (UnimplementedJobServiceServer) Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error {
 	return status.Error(codes.Unimplemented, "method Watch not implemented")
+}
+func (UnimplementedJobServiceServer) ListMetrics(context.Context, *ListMetricsRequest) (*ListMetricsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListMetrics not implemented")
+}
+func (UnimplementedJobServiceServer) Peek(context.Context, *PeekRequest) (*PeekResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Peek not implemented")
+}
+func (UnimplementedJobServiceServer) ReadLogs(context.Context, *ReadLogsRequest) (*ReadLogsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadLogs not implemented")
 }
 func (UnimplementedJobServiceServer) ResolveSink(context.Context, *ResolveSinkRequest) (*ResolveSinkResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResolveSink not implemented")
@@ -752,6 +806,60 @@ func _JobService_Watch_Handler(srv interface{}, stream grpc.ServerStream) error 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type JobService_WatchServer = grpc.ServerStreamingServer[WatchResponse]
 
+func _JobService_ListMetrics_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListMetricsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).ListMetrics(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_ListMetrics_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).ListMetrics(ctx, req.(*ListMetricsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _JobService_Peek_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PeekRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).Peek(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_Peek_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).Peek(ctx, req.(*PeekRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _JobService_ReadLogs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadLogsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).ReadLogs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_ReadLogs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).ReadLogs(ctx, req.(*ReadLogsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _JobService_ResolveSink_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ResolveSinkRequest)
 	if err := dec(in); err != nil {
@@ -972,6 +1080,18 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DescribeCheckpoint",
 			Handler:    _JobService_DescribeCheckpoint_Handler,
+		},
+		{
+			MethodName: "ListMetrics",
+			Handler:    _JobService_ListMetrics_Handler,
+		},
+		{
+			MethodName: "Peek",
+			Handler:    _JobService_Peek_Handler,
+		},
+		{
+			MethodName: "ReadLogs",
+			Handler:    _JobService_ReadLogs_Handler,
 		},
 		{
 			MethodName: "ResolveSink",

@@ -450,6 +450,7 @@ type HostMessage struct {
 	//	*HostMessage_SinkAck
 	//	*HostMessage_Input
 	//	*HostMessage_Watermark
+	//	*HostMessage_Peek
 	Message       isHostMessage_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -672,6 +673,15 @@ func (x *HostMessage) GetWatermark() *Watermark {
 	return nil
 }
 
+func (x *HostMessage) GetPeek() *Peek {
+	if x != nil {
+		if x, ok := x.Message.(*HostMessage_Peek); ok {
+			return x.Peek
+		}
+	}
+	return nil
+}
+
 type isHostMessage_Message interface {
 	isHostMessage_Message()
 }
@@ -756,6 +766,10 @@ type HostMessage_Watermark struct {
 	Watermark *Watermark `protobuf:"bytes,21,opt,name=watermark,proto3,oneof"`
 }
 
+type HostMessage_Peek struct {
+	Peek *Peek `protobuf:"bytes,22,opt,name=peek,proto3,oneof"`
+}
+
 func (*HostMessage_Welcome) isHostMessage_Message() {}
 
 func (*HostMessage_DiscoverSplits) isHostMessage_Message() {}
@@ -796,6 +810,8 @@ func (*HostMessage_Input) isHostMessage_Message() {}
 
 func (*HostMessage_Watermark) isHostMessage_Message() {}
 
+func (*HostMessage_Peek) isHostMessage_Message() {}
+
 // Hello is the first message of a stream, and the only one of its kind.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -825,7 +841,9 @@ type Hello struct {
 	// Of a program that attaches to the job of another one: as SubmitRequest.release. Subtasks go to the newest release first.
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
 	// The client knows section 15 of the protocol: watermarks and timers.
-	AcceptsTime   bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
+	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
+	// Set by a client that knows section 18 of the protocol. The host fills in the id, and the client if that is empty.
+	Process       *Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -956,6 +974,13 @@ func (x *Hello) GetAcceptsTime() bool {
 		return x.AcceptsTime
 	}
 	return false
+}
+
+func (x *Hello) GetProcess() *Process {
+	if x != nil {
+		return x.Process
+	}
+	return nil
 }
 
 // ResumeAttempt names the attempt that the slot still holds.
@@ -1523,7 +1548,10 @@ type Heartbeat struct {
 	// Absent while the slot has no attempt.
 	Source *SourceProgress `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	// With Assign.report_records: the record that the attempt takes once this heartbeat is echoed.
-	InHand        *RecordPlace `protobuf:"bytes,3,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
+	InHand *RecordPlace `protobuf:"bytes,3,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
+	// Those that no earlier heartbeat has carried (docs/protocol.md, section 18).
+	Samples       []*RecordSample `protobuf:"bytes,80,rep,name=samples,proto3" json:"samples,omitempty"`
+	LogLines      []*LogLine      `protobuf:"bytes,81,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1579,6 +1607,83 @@ func (x *Heartbeat) GetInHand() *RecordPlace {
 	return nil
 }
 
+func (x *Heartbeat) GetSamples() []*RecordSample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetLogLines() []*LogLine {
+	if x != nil {
+		return x.LogLines
+	}
+	return nil
+}
+
+// Peek asks for samples of the next records that an operator emits. They come in heartbeats.
+type Peek struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in RecordSample.
+	Operator string `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
+	// Sampling ends after so many records, or after this time.
+	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	WaitMs        uint32 `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Peek) Reset() {
+	*x = Peek{}
+	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Peek) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Peek) ProtoMessage() {}
+
+func (x *Peek) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Peek.ProtoReflect.Descriptor instead.
+func (*Peek) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Peek) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *Peek) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Peek) GetWaitMs() uint32 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
 // RecordPlace names one record of a source.
 type RecordPlace struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1593,7 +1698,7 @@ type RecordPlace struct {
 
 func (x *RecordPlace) Reset() {
 	*x = RecordPlace{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1605,7 +1710,7 @@ func (x *RecordPlace) String() string {
 func (*RecordPlace) ProtoMessage() {}
 
 func (x *RecordPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1618,7 +1723,7 @@ func (x *RecordPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPlace.ProtoReflect.Descriptor instead.
 func (*RecordPlace) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RecordPlace) GetTopic() string {
@@ -1665,14 +1770,19 @@ type SourceProgress struct {
 	// Records that came too late for their windows and joins since the attempt began.
 	LateRecords uint64 `protobuf:"varint,30,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
 	// Of the operators of the chain, since the attempt began (docs/protocol.md, section 17).
-	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Totals []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	// See docs/protocol.md, section 18.
+	Functions []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
+	Metrics   []*Metric       `protobuf:"bytes,81,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	// User code has metrics beyond the limits, which are left out.
+	MetricsTruncated bool `protobuf:"varint,82,opt,name=metrics_truncated,json=metricsTruncated,proto3" json:"metrics_truncated,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *SourceProgress) Reset() {
 	*x = SourceProgress{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1684,7 +1794,7 @@ func (x *SourceProgress) String() string {
 func (*SourceProgress) ProtoMessage() {}
 
 func (x *SourceProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1697,7 +1807,7 @@ func (x *SourceProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceProgress.ProtoReflect.Descriptor instead.
 func (*SourceProgress) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SourceProgress) GetAttempt() uint64 {
@@ -1749,6 +1859,27 @@ func (x *SourceProgress) GetTotals() []*OperatorTotals {
 	return nil
 }
 
+func (x *SourceProgress) GetFunctions() []*FunctionTime {
+	if x != nil {
+		return x.Functions
+	}
+	return nil
+}
+
+func (x *SourceProgress) GetMetrics() []*Metric {
+	if x != nil {
+		return x.Metrics
+	}
+	return nil
+}
+
+func (x *SourceProgress) GetMetricsTruncated() bool {
+	if x != nil {
+		return x.MetricsTruncated
+	}
+	return false
+}
+
 // TaskTimes is what the time went into since the attempt began. The three add up to it.
 type TaskTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1764,7 +1895,7 @@ type TaskTimes struct {
 
 func (x *TaskTimes) Reset() {
 	*x = TaskTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1907,7 @@ func (x *TaskTimes) String() string {
 func (*TaskTimes) ProtoMessage() {}
 
 func (x *TaskTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1920,7 @@ func (x *TaskTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskTimes.ProtoReflect.Descriptor instead.
 func (*TaskTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TaskTimes) GetBusyMs() uint64 {
@@ -1822,7 +1953,7 @@ type HeartbeatEcho struct {
 
 func (x *HeartbeatEcho) Reset() {
 	*x = HeartbeatEcho{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +1965,7 @@ func (x *HeartbeatEcho) String() string {
 func (*HeartbeatEcho) ProtoMessage() {}
 
 func (x *HeartbeatEcho) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +1978,7 @@ func (x *HeartbeatEcho) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatEcho.ProtoReflect.Descriptor instead.
 func (*HeartbeatEcho) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HeartbeatEcho) GetSequence() uint64 {
@@ -1923,7 +2054,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1935,7 +2066,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1948,7 +2079,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Assign) GetFencingToken() uint64 {
@@ -2173,7 +2304,7 @@ type ClosedWindows struct {
 
 func (x *ClosedWindows) Reset() {
 	*x = ClosedWindows{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2316,7 @@ func (x *ClosedWindows) String() string {
 func (*ClosedWindows) ProtoMessage() {}
 
 func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2329,7 @@ func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClosedWindows.ProtoReflect.Descriptor instead.
 func (*ClosedWindows) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClosedWindows) GetOperatorUid() string {
@@ -2233,7 +2364,7 @@ type EdgeId struct {
 
 func (x *EdgeId) Reset() {
 	*x = EdgeId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2376,7 @@ func (x *EdgeId) String() string {
 func (*EdgeId) ProtoMessage() {}
 
 func (x *EdgeId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2258,7 +2389,7 @@ func (x *EdgeId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EdgeId.ProtoReflect.Descriptor instead.
 func (*EdgeId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EdgeId) GetId() uint32 {
@@ -2316,7 +2447,7 @@ type RestoredOperatorState struct {
 
 func (x *RestoredOperatorState) Reset() {
 	*x = RestoredOperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2328,7 +2459,7 @@ func (x *RestoredOperatorState) String() string {
 func (*RestoredOperatorState) ProtoMessage() {}
 
 func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2341,7 +2472,7 @@ func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredOperatorState.ProtoReflect.Descriptor instead.
 func (*RestoredOperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RestoredOperatorState) GetFencingToken() uint64 {
@@ -2371,7 +2502,7 @@ type OperatorState struct {
 
 func (x *OperatorState) Reset() {
 	*x = OperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2514,7 @@ func (x *OperatorState) String() string {
 func (*OperatorState) ProtoMessage() {}
 
 func (x *OperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2527,7 @@ func (x *OperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorState.ProtoReflect.Descriptor instead.
 func (*OperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OperatorState) GetOperatorUid() string {
@@ -2431,7 +2562,7 @@ type SinkId struct {
 
 func (x *SinkId) Reset() {
 	*x = SinkId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2574,7 @@ func (x *SinkId) String() string {
 func (*SinkId) ProtoMessage() {}
 
 func (x *SinkId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2587,7 @@ func (x *SinkId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkId.ProtoReflect.Descriptor instead.
 func (*SinkId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SinkId) GetOperatorUid() string {
@@ -2485,7 +2616,7 @@ type StateId struct {
 
 func (x *StateId) Reset() {
 	*x = StateId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2628,7 @@ func (x *StateId) String() string {
 func (*StateId) ProtoMessage() {}
 
 func (x *StateId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2641,7 @@ func (x *StateId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateId.ProtoReflect.Descriptor instead.
 func (*StateId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StateId) GetOperatorUid() string {
@@ -2548,7 +2679,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2560,7 +2691,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2573,7 +2704,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Resume) GetFencingToken() uint64 {
@@ -2616,7 +2747,7 @@ type Get struct {
 
 func (x *Get) Reset() {
 	*x = Get{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2759,7 @@ func (x *Get) String() string {
 func (*Get) ProtoMessage() {}
 
 func (x *Get) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2772,7 @@ func (x *Get) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Get.ProtoReflect.Descriptor instead.
 func (*Get) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Get) GetFencingToken() uint64 {
@@ -2688,7 +2819,7 @@ type KeySection struct {
 
 func (x *KeySection) Reset() {
 	*x = KeySection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2700,7 +2831,7 @@ func (x *KeySection) String() string {
 func (*KeySection) ProtoMessage() {}
 
 func (x *KeySection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2713,7 +2844,7 @@ func (x *KeySection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySection.ProtoReflect.Descriptor instead.
 func (*KeySection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *KeySection) GetStateId() uint32 {
@@ -2787,7 +2918,7 @@ type DueTimers struct {
 
 func (x *DueTimers) Reset() {
 	*x = DueTimers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2799,7 +2930,7 @@ func (x *DueTimers) String() string {
 func (*DueTimers) ProtoMessage() {}
 
 func (x *DueTimers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2812,7 +2943,7 @@ func (x *DueTimers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueTimers.ProtoReflect.Descriptor instead.
 func (*DueTimers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DueTimers) GetUntilMs() int64 {
@@ -2852,7 +2983,7 @@ type Values struct {
 
 func (x *Values) Reset() {
 	*x = Values{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2864,7 +2995,7 @@ func (x *Values) String() string {
 func (*Values) ProtoMessage() {}
 
 func (x *Values) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2877,7 +3008,7 @@ func (x *Values) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Values.ProtoReflect.Descriptor instead.
 func (*Values) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Values) GetFencingToken() uint64 {
@@ -2935,7 +3066,7 @@ type ValueSection struct {
 
 func (x *ValueSection) Reset() {
 	*x = ValueSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3078,7 @@ func (x *ValueSection) String() string {
 func (*ValueSection) ProtoMessage() {}
 
 func (x *ValueSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3091,7 @@ func (x *ValueSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValueSection.ProtoReflect.Descriptor instead.
 func (*ValueSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ValueSection) GetStateId() uint32 {
@@ -3021,7 +3152,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3164,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3177,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Timers) GetLengths() []uint32 {
@@ -3090,7 +3221,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3102,7 +3233,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3115,7 +3246,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Flush) GetFencingToken() uint64 {
@@ -3159,7 +3290,7 @@ type FlushSection struct {
 
 func (x *FlushSection) Reset() {
 	*x = FlushSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3171,7 +3302,7 @@ func (x *FlushSection) String() string {
 func (*FlushSection) ProtoMessage() {}
 
 func (x *FlushSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3184,7 +3315,7 @@ func (x *FlushSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushSection.ProtoReflect.Descriptor instead.
 func (*FlushSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FlushSection) GetStateId() uint32 {
@@ -3254,7 +3385,7 @@ type SinkOutput struct {
 
 func (x *SinkOutput) Reset() {
 	*x = SinkOutput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3266,7 +3397,7 @@ func (x *SinkOutput) String() string {
 func (*SinkOutput) ProtoMessage() {}
 
 func (x *SinkOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3279,7 +3410,7 @@ func (x *SinkOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkOutput.ProtoReflect.Descriptor instead.
 func (*SinkOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SinkOutput) GetFencingToken() uint64 {
@@ -3334,7 +3465,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3346,7 +3477,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3359,7 +3490,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Input) GetFencingToken() uint64 {
@@ -3408,7 +3539,7 @@ type InputProcessed struct {
 
 func (x *InputProcessed) Reset() {
 	*x = InputProcessed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3420,7 +3551,7 @@ func (x *InputProcessed) String() string {
 func (*InputProcessed) ProtoMessage() {}
 
 func (x *InputProcessed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3433,7 +3564,7 @@ func (x *InputProcessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputProcessed.ProtoReflect.Descriptor instead.
 func (*InputProcessed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *InputProcessed) GetFencingToken() uint64 {
@@ -3482,7 +3613,7 @@ type OutputBatch struct {
 
 func (x *OutputBatch) Reset() {
 	*x = OutputBatch{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3625,7 @@ func (x *OutputBatch) String() string {
 func (*OutputBatch) ProtoMessage() {}
 
 func (x *OutputBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3638,7 @@ func (x *OutputBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputBatch.ProtoReflect.Descriptor instead.
 func (*OutputBatch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OutputBatch) GetKeyLengths() []uint32 {
@@ -3603,7 +3734,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3746,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3759,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Origin) GetOperatorUid() string {
@@ -3677,7 +3808,7 @@ type OutputHeaders struct {
 
 func (x *OutputHeaders) Reset() {
 	*x = OutputHeaders{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3689,7 +3820,7 @@ func (x *OutputHeaders) String() string {
 func (*OutputHeaders) ProtoMessage() {}
 
 func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3702,7 +3833,7 @@ func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeaders.ProtoReflect.Descriptor instead.
 func (*OutputHeaders) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OutputHeaders) GetRecord() uint32 {
@@ -3730,7 +3861,7 @@ type OutputHeader struct {
 
 func (x *OutputHeader) Reset() {
 	*x = OutputHeader{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3742,7 +3873,7 @@ func (x *OutputHeader) String() string {
 func (*OutputHeader) ProtoMessage() {}
 
 func (x *OutputHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3755,7 +3886,7 @@ func (x *OutputHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeader.ProtoReflect.Descriptor instead.
 func (*OutputHeader) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OutputHeader) GetKey() string {
@@ -3783,7 +3914,7 @@ type SinkAck struct {
 
 func (x *SinkAck) Reset() {
 	*x = SinkAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3795,7 +3926,7 @@ func (x *SinkAck) String() string {
 func (*SinkAck) ProtoMessage() {}
 
 func (x *SinkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3808,7 +3939,7 @@ func (x *SinkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkAck.ProtoReflect.Descriptor instead.
 func (*SinkAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SinkAck) GetFencingToken() uint64 {
@@ -3838,7 +3969,7 @@ type FlushAck struct {
 
 func (x *FlushAck) Reset() {
 	*x = FlushAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3850,7 +3981,7 @@ func (x *FlushAck) String() string {
 func (*FlushAck) ProtoMessage() {}
 
 func (x *FlushAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3863,7 +3994,7 @@ func (x *FlushAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushAck.ProtoReflect.Descriptor instead.
 func (*FlushAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FlushAck) GetFencingToken() uint64 {
@@ -3903,7 +4034,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3915,7 +4046,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3928,7 +4059,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Barrier) GetFencingToken() uint64 {
@@ -3988,7 +4119,7 @@ type BarrierPassed struct {
 
 func (x *BarrierPassed) Reset() {
 	*x = BarrierPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4000,7 +4131,7 @@ func (x *BarrierPassed) String() string {
 func (*BarrierPassed) ProtoMessage() {}
 
 func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4013,7 +4144,7 @@ func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierPassed.ProtoReflect.Descriptor instead.
 func (*BarrierPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *BarrierPassed) GetFencingToken() uint64 {
@@ -4066,7 +4197,7 @@ type CheckpointReady struct {
 
 func (x *CheckpointReady) Reset() {
 	*x = CheckpointReady{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4078,7 +4209,7 @@ func (x *CheckpointReady) String() string {
 func (*CheckpointReady) ProtoMessage() {}
 
 func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4091,7 +4222,7 @@ func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReady.ProtoReflect.Descriptor instead.
 func (*CheckpointReady) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CheckpointReady) GetFencingToken() uint64 {
@@ -4163,7 +4294,7 @@ type CheckpointComplete struct {
 
 func (x *CheckpointComplete) Reset() {
 	*x = CheckpointComplete{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4175,7 +4306,7 @@ func (x *CheckpointComplete) String() string {
 func (*CheckpointComplete) ProtoMessage() {}
 
 func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4188,7 +4319,7 @@ func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointComplete.ProtoReflect.Descriptor instead.
 func (*CheckpointComplete) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CheckpointComplete) GetFencingToken() uint64 {
@@ -4223,7 +4354,7 @@ type CheckpointAborted struct {
 
 func (x *CheckpointAborted) Reset() {
 	*x = CheckpointAborted{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4235,7 +4366,7 @@ func (x *CheckpointAborted) String() string {
 func (*CheckpointAborted) ProtoMessage() {}
 
 func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4248,7 +4379,7 @@ func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointAborted.ProtoReflect.Descriptor instead.
 func (*CheckpointAborted) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CheckpointAborted) GetFencingToken() uint64 {
@@ -4284,7 +4415,7 @@ type Revoke struct {
 
 func (x *Revoke) Reset() {
 	*x = Revoke{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4296,7 +4427,7 @@ func (x *Revoke) String() string {
 func (*Revoke) ProtoMessage() {}
 
 func (x *Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4309,7 +4440,7 @@ func (x *Revoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revoke.ProtoReflect.Descriptor instead.
 func (*Revoke) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Revoke) GetFencingToken() uint64 {
@@ -4338,7 +4469,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4350,7 +4481,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4363,7 +4494,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Fenced) GetFencingToken() uint64 {
@@ -4393,7 +4524,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4536,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4549,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Refused) GetFencingToken() uint64 {
@@ -4453,7 +4584,7 @@ type JobEnded struct {
 
 func (x *JobEnded) Reset() {
 	*x = JobEnded{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4596,7 @@ func (x *JobEnded) String() string {
 func (*JobEnded) ProtoMessage() {}
 
 func (x *JobEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4609,7 @@ func (x *JobEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnded.ProtoReflect.Descriptor instead.
 func (*JobEnded) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *JobEnded) GetStatus() JobStatus {
@@ -4511,7 +4642,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4523,7 +4654,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4536,7 +4667,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *GoAway) GetReason() *Error {
@@ -4573,7 +4704,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4585,7 +4716,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4598,7 +4729,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Failed) GetFencingToken() uint64 {
@@ -4636,7 +4767,7 @@ type EndOfInput struct {
 
 func (x *EndOfInput) Reset() {
 	*x = EndOfInput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4648,7 +4779,7 @@ func (x *EndOfInput) String() string {
 func (*EndOfInput) ProtoMessage() {}
 
 func (x *EndOfInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4661,7 +4792,7 @@ func (x *EndOfInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndOfInput.ProtoReflect.Descriptor instead.
 func (*EndOfInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *EndOfInput) GetFencingToken() uint64 {
@@ -4696,7 +4827,7 @@ type Finished struct {
 
 func (x *Finished) Reset() {
 	*x = Finished{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4708,7 +4839,7 @@ func (x *Finished) String() string {
 func (*Finished) ProtoMessage() {}
 
 func (x *Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4721,7 +4852,7 @@ func (x *Finished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finished.ProtoReflect.Descriptor instead.
 func (*Finished) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Finished) GetFencingToken() uint64 {
@@ -4775,7 +4906,7 @@ type SourceTimes struct {
 
 func (x *SourceTimes) Reset() {
 	*x = SourceTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +4918,7 @@ func (x *SourceTimes) String() string {
 func (*SourceTimes) ProtoMessage() {}
 
 func (x *SourceTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +4931,7 @@ func (x *SourceTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTimes.ProtoReflect.Descriptor instead.
 func (*SourceTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SourceTimes) GetFencingToken() uint64 {
@@ -4847,7 +4978,7 @@ type SplitTime struct {
 
 func (x *SplitTime) Reset() {
 	*x = SplitTime{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4859,7 +4990,7 @@ func (x *SplitTime) String() string {
 func (*SplitTime) ProtoMessage() {}
 
 func (x *SplitTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4872,7 +5003,7 @@ func (x *SplitTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitTime.ProtoReflect.Descriptor instead.
 func (*SplitTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SplitTime) GetSplit() uint32 {
@@ -4925,7 +5056,7 @@ type Watermark struct {
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4937,7 +5068,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4950,7 +5081,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Watermark) GetFencingToken() uint64 {
@@ -5019,7 +5150,7 @@ type WatermarkPassed struct {
 
 func (x *WatermarkPassed) Reset() {
 	*x = WatermarkPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5031,7 +5162,7 @@ func (x *WatermarkPassed) String() string {
 func (*WatermarkPassed) ProtoMessage() {}
 
 func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5044,7 +5175,7 @@ func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkPassed.ProtoReflect.Descriptor instead.
 func (*WatermarkPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WatermarkPassed) GetFencingToken() uint64 {
@@ -5086,7 +5217,7 @@ var File_holdfast_v1_operator_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\n" +
-	"\x1aholdfast/v1/operator.proto\x12\vholdfast.v1\x1a\x19holdfast/v1/cluster.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\"\xd6\x06\n" +
+	"\x1aholdfast/v1/operator.proto\x12\vholdfast.v1\x1a\x19holdfast/v1/cluster.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x17holdfast/v1/probe.proto\"\xd6\x06\n" +
 	"\x0fOperatorMessage\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x12.holdfast.v1.HelloH\x00R\x05hello\x12=\n" +
 	"\fsplits_found\x18\x02 \x01(\v2\x18.holdfast.v1.SplitsFoundH\x00R\vsplitsFound\x126\n" +
@@ -5106,7 +5237,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\fsource_times\x18\x0e \x01(\v2\x18.holdfast.v1.SourceTimesH\x00R\vsourceTimes\x12I\n" +
 	"\x10watermark_passed\x18\x0f \x01(\v2\x1c.holdfast.v1.WatermarkPassedH\x00R\x0fwatermarkPassedB\t\n" +
 	"\amessageJ\x04\b\t\x10\n" +
-	"\"\x9b\t\n" +
+	"\"\xc4\t\n" +
 	"\vHostMessage\x120\n" +
 	"\awelcome\x18\x01 \x01(\v2\x14.holdfast.v1.WelcomeH\x00R\awelcome\x12F\n" +
 	"\x0fdiscover_splits\x18\x02 \x01(\v2\x1b.holdfast.v1.DiscoverSplitsH\x00R\x0ediscoverSplits\x12-\n" +
@@ -5129,9 +5260,10 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\bsink_ack\x18\x14 \x01(\v2\x14.holdfast.v1.SinkAckH\x00R\asinkAck\x12*\n" +
 	"\x05input\x18\n" +
 	" \x01(\v2\x12.holdfast.v1.InputH\x00R\x05input\x126\n" +
-	"\twatermark\x18\x15 \x01(\v2\x16.holdfast.v1.WatermarkH\x00R\twatermarkB\t\n" +
+	"\twatermark\x18\x15 \x01(\v2\x16.holdfast.v1.WatermarkH\x00R\twatermark\x12'\n" +
+	"\x04peek\x18\x16 \x01(\v2\x11.holdfast.v1.PeekH\x00R\x04peekB\t\n" +
 	"\amessageJ\x04\b\t\x10\n" +
-	"\"\x8d\x04\n" +
+	"\"\xbd\x04\n" +
 	"\x05Hello\x12)\n" +
 	"\x10protocol_version\x18\x01 \x01(\rR\x0fprotocolVersion\x12\x1f\n" +
 	"\vclient_name\x18\x02 \x01(\tR\n" +
@@ -5151,7 +5283,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\n" +
 	"task_slots\x18\x1e \x01(\rH\x00R\ttaskSlots\x88\x01\x01\x12\x18\n" +
 	"\arelease\x18\x15 \x01(\tR\arelease\x12!\n" +
-	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTimeB\r\n" +
+	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTime\x12.\n" +
+	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocessB\r\n" +
 	"\v_task_slots\")\n" +
 	"\rResumeAttempt\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x04R\aattempt\"\xce\x02\n" +
@@ -5202,16 +5335,22 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\r_leader_epoch\"\\\n" +
 	"\tAddSplits\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12*\n" +
-	"\x06splits\x18\x02 \x03(\v2\x12.holdfast.v1.SplitR\x06splits\"\x8f\x01\n" +
+	"\x06splits\x18\x02 \x03(\v2\x12.holdfast.v1.SplitR\x06splits\"\xf7\x01\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x123\n" +
 	"\x06source\x18\x02 \x01(\v2\x1b.holdfast.v1.SourceProgressR\x06source\x121\n" +
-	"\ain_hand\x18\x03 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\"|\n" +
+	"\ain_hand\x18\x03 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\x123\n" +
+	"\asamples\x18P \x03(\v2\x19.holdfast.v1.RecordSampleR\asamples\x121\n" +
+	"\tlog_lines\x18Q \x03(\v2\x14.holdfast.v1.LogLineR\blogLines\"Q\n" +
+	"\x04Peek\x12\x1a\n" +
+	"\boperator\x18\x01 \x01(\tR\boperator\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x17\n" +
+	"\await_ms\x18\x03 \x01(\rR\x06waitMs\"|\n" +
 	"\vRecordPlace\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12!\n" +
-	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\"\x90\x02\n" +
+	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\"\xa5\x03\n" +
 	"\x0eSourceProgress\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x04R\aattempt\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x15\n" +
@@ -5219,7 +5358,10 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x0efailed_records\x18\x04 \x01(\x04R\rfailedRecords\x12,\n" +
 	"\x05times\x18\x05 \x01(\v2\x16.holdfast.v1.TaskTimesR\x05times\x12!\n" +
 	"\flate_records\x18\x1e \x01(\x04R\vlateRecords\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totalsB\x06\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x127\n" +
+	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctions\x12-\n" +
+	"\ametrics\x18Q \x03(\v2\x13.holdfast.v1.MetricR\ametrics\x12+\n" +
+	"\x11metrics_truncated\x18R \x01(\bR\x10metricsTruncatedB\x06\n" +
 	"\x04_lag\"h\n" +
 	"\tTaskTimes\x12\x17\n" +
 	"\abusy_ms\x18\x01 \x01(\x04R\x06busyMs\x12\x17\n" +
@@ -5533,7 +5675,7 @@ func file_holdfast_v1_operator_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_operator_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_holdfast_v1_operator_proto_goTypes = []any{
 	(FlushOp)(0),                  // 0: holdfast.v1.FlushOp
 	(FailureClass)(0),             // 1: holdfast.v1.FailureClass
@@ -5548,156 +5690,168 @@ var file_holdfast_v1_operator_proto_goTypes = []any{
 	(*Split)(nil),                 // 10: holdfast.v1.Split
 	(*AddSplits)(nil),             // 11: holdfast.v1.AddSplits
 	(*Heartbeat)(nil),             // 12: holdfast.v1.Heartbeat
-	(*RecordPlace)(nil),           // 13: holdfast.v1.RecordPlace
-	(*SourceProgress)(nil),        // 14: holdfast.v1.SourceProgress
-	(*TaskTimes)(nil),             // 15: holdfast.v1.TaskTimes
-	(*HeartbeatEcho)(nil),         // 16: holdfast.v1.HeartbeatEcho
-	(*Assign)(nil),                // 17: holdfast.v1.Assign
-	(*ClosedWindows)(nil),         // 18: holdfast.v1.ClosedWindows
-	(*EdgeId)(nil),                // 19: holdfast.v1.EdgeId
-	(*RestoredOperatorState)(nil), // 20: holdfast.v1.RestoredOperatorState
-	(*OperatorState)(nil),         // 21: holdfast.v1.OperatorState
-	(*SinkId)(nil),                // 22: holdfast.v1.SinkId
-	(*StateId)(nil),               // 23: holdfast.v1.StateId
-	(*Resume)(nil),                // 24: holdfast.v1.Resume
-	(*Get)(nil),                   // 25: holdfast.v1.Get
-	(*KeySection)(nil),            // 26: holdfast.v1.KeySection
-	(*DueTimers)(nil),             // 27: holdfast.v1.DueTimers
-	(*Values)(nil),                // 28: holdfast.v1.Values
-	(*ValueSection)(nil),          // 29: holdfast.v1.ValueSection
-	(*Timers)(nil),                // 30: holdfast.v1.Timers
-	(*Flush)(nil),                 // 31: holdfast.v1.Flush
-	(*FlushSection)(nil),          // 32: holdfast.v1.FlushSection
-	(*SinkOutput)(nil),            // 33: holdfast.v1.SinkOutput
-	(*Input)(nil),                 // 34: holdfast.v1.Input
-	(*InputProcessed)(nil),        // 35: holdfast.v1.InputProcessed
-	(*OutputBatch)(nil),           // 36: holdfast.v1.OutputBatch
-	(*Origin)(nil),                // 37: holdfast.v1.Origin
-	(*OutputHeaders)(nil),         // 38: holdfast.v1.OutputHeaders
-	(*OutputHeader)(nil),          // 39: holdfast.v1.OutputHeader
-	(*SinkAck)(nil),               // 40: holdfast.v1.SinkAck
-	(*FlushAck)(nil),              // 41: holdfast.v1.FlushAck
-	(*Barrier)(nil),               // 42: holdfast.v1.Barrier
-	(*BarrierPassed)(nil),         // 43: holdfast.v1.BarrierPassed
-	(*CheckpointReady)(nil),       // 44: holdfast.v1.CheckpointReady
-	(*CheckpointComplete)(nil),    // 45: holdfast.v1.CheckpointComplete
-	(*CheckpointAborted)(nil),     // 46: holdfast.v1.CheckpointAborted
-	(*Revoke)(nil),                // 47: holdfast.v1.Revoke
-	(*Fenced)(nil),                // 48: holdfast.v1.Fenced
-	(*Refused)(nil),               // 49: holdfast.v1.Refused
-	(*JobEnded)(nil),              // 50: holdfast.v1.JobEnded
-	(*GoAway)(nil),                // 51: holdfast.v1.GoAway
-	(*Failed)(nil),                // 52: holdfast.v1.Failed
-	(*EndOfInput)(nil),            // 53: holdfast.v1.EndOfInput
-	(*Finished)(nil),              // 54: holdfast.v1.Finished
-	(*SourceTimes)(nil),           // 55: holdfast.v1.SourceTimes
-	(*SplitTime)(nil),             // 56: holdfast.v1.SplitTime
-	(*Watermark)(nil),             // 57: holdfast.v1.Watermark
-	(*WatermarkPassed)(nil),       // 58: holdfast.v1.WatermarkPassed
-	(*Limits)(nil),                // 59: holdfast.v1.Limits
-	(*SeekTarget)(nil),            // 60: holdfast.v1.SeekTarget
-	(*Error)(nil),                 // 61: holdfast.v1.Error
-	(*OperatorTotals)(nil),        // 62: holdfast.v1.OperatorTotals
-	(*KeyType)(nil),               // 63: holdfast.v1.KeyType
-	(Partitioning)(0),             // 64: holdfast.v1.Partitioning
-	(CheckpointKind)(0),           // 65: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),              // 66: holdfast.v1.BarrierThen
-	(*Position)(nil),              // 67: holdfast.v1.Position
-	(JobStatus)(0),                // 68: holdfast.v1.JobStatus
+	(*Peek)(nil),                  // 13: holdfast.v1.Peek
+	(*RecordPlace)(nil),           // 14: holdfast.v1.RecordPlace
+	(*SourceProgress)(nil),        // 15: holdfast.v1.SourceProgress
+	(*TaskTimes)(nil),             // 16: holdfast.v1.TaskTimes
+	(*HeartbeatEcho)(nil),         // 17: holdfast.v1.HeartbeatEcho
+	(*Assign)(nil),                // 18: holdfast.v1.Assign
+	(*ClosedWindows)(nil),         // 19: holdfast.v1.ClosedWindows
+	(*EdgeId)(nil),                // 20: holdfast.v1.EdgeId
+	(*RestoredOperatorState)(nil), // 21: holdfast.v1.RestoredOperatorState
+	(*OperatorState)(nil),         // 22: holdfast.v1.OperatorState
+	(*SinkId)(nil),                // 23: holdfast.v1.SinkId
+	(*StateId)(nil),               // 24: holdfast.v1.StateId
+	(*Resume)(nil),                // 25: holdfast.v1.Resume
+	(*Get)(nil),                   // 26: holdfast.v1.Get
+	(*KeySection)(nil),            // 27: holdfast.v1.KeySection
+	(*DueTimers)(nil),             // 28: holdfast.v1.DueTimers
+	(*Values)(nil),                // 29: holdfast.v1.Values
+	(*ValueSection)(nil),          // 30: holdfast.v1.ValueSection
+	(*Timers)(nil),                // 31: holdfast.v1.Timers
+	(*Flush)(nil),                 // 32: holdfast.v1.Flush
+	(*FlushSection)(nil),          // 33: holdfast.v1.FlushSection
+	(*SinkOutput)(nil),            // 34: holdfast.v1.SinkOutput
+	(*Input)(nil),                 // 35: holdfast.v1.Input
+	(*InputProcessed)(nil),        // 36: holdfast.v1.InputProcessed
+	(*OutputBatch)(nil),           // 37: holdfast.v1.OutputBatch
+	(*Origin)(nil),                // 38: holdfast.v1.Origin
+	(*OutputHeaders)(nil),         // 39: holdfast.v1.OutputHeaders
+	(*OutputHeader)(nil),          // 40: holdfast.v1.OutputHeader
+	(*SinkAck)(nil),               // 41: holdfast.v1.SinkAck
+	(*FlushAck)(nil),              // 42: holdfast.v1.FlushAck
+	(*Barrier)(nil),               // 43: holdfast.v1.Barrier
+	(*BarrierPassed)(nil),         // 44: holdfast.v1.BarrierPassed
+	(*CheckpointReady)(nil),       // 45: holdfast.v1.CheckpointReady
+	(*CheckpointComplete)(nil),    // 46: holdfast.v1.CheckpointComplete
+	(*CheckpointAborted)(nil),     // 47: holdfast.v1.CheckpointAborted
+	(*Revoke)(nil),                // 48: holdfast.v1.Revoke
+	(*Fenced)(nil),                // 49: holdfast.v1.Fenced
+	(*Refused)(nil),               // 50: holdfast.v1.Refused
+	(*JobEnded)(nil),              // 51: holdfast.v1.JobEnded
+	(*GoAway)(nil),                // 52: holdfast.v1.GoAway
+	(*Failed)(nil),                // 53: holdfast.v1.Failed
+	(*EndOfInput)(nil),            // 54: holdfast.v1.EndOfInput
+	(*Finished)(nil),              // 55: holdfast.v1.Finished
+	(*SourceTimes)(nil),           // 56: holdfast.v1.SourceTimes
+	(*SplitTime)(nil),             // 57: holdfast.v1.SplitTime
+	(*Watermark)(nil),             // 58: holdfast.v1.Watermark
+	(*WatermarkPassed)(nil),       // 59: holdfast.v1.WatermarkPassed
+	(*Process)(nil),               // 60: holdfast.v1.Process
+	(*Limits)(nil),                // 61: holdfast.v1.Limits
+	(*SeekTarget)(nil),            // 62: holdfast.v1.SeekTarget
+	(*Error)(nil),                 // 63: holdfast.v1.Error
+	(*RecordSample)(nil),          // 64: holdfast.v1.RecordSample
+	(*LogLine)(nil),               // 65: holdfast.v1.LogLine
+	(*OperatorTotals)(nil),        // 66: holdfast.v1.OperatorTotals
+	(*FunctionTime)(nil),          // 67: holdfast.v1.FunctionTime
+	(*Metric)(nil),                // 68: holdfast.v1.Metric
+	(*KeyType)(nil),               // 69: holdfast.v1.KeyType
+	(Partitioning)(0),             // 70: holdfast.v1.Partitioning
+	(CheckpointKind)(0),           // 71: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),              // 72: holdfast.v1.BarrierThen
+	(*Position)(nil),              // 73: holdfast.v1.Position
+	(JobStatus)(0),                // 74: holdfast.v1.JobStatus
 }
 var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	4,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
 	8,  // 1: holdfast.v1.OperatorMessage.splits_found:type_name -> holdfast.v1.SplitsFound
 	12, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
-	25, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
-	31, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
-	33, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
-	43, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
-	44, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
-	52, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
-	54, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
-	53, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
-	35, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
-	55, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
-	58, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
+	26, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
+	32, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
+	34, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
+	44, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
+	45, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
+	53, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
+	55, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
+	54, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
+	36, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
+	56, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
+	59, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
 	6,  // 14: holdfast.v1.HostMessage.welcome:type_name -> holdfast.v1.Welcome
 	7,  // 15: holdfast.v1.HostMessage.discover_splits:type_name -> holdfast.v1.DiscoverSplits
-	17, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
-	24, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
+	18, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
+	25, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
 	11, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
-	16, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
-	28, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
-	41, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
-	42, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
-	45, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
-	46, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
-	47, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
-	48, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
-	49, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
-	50, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
-	51, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
-	20, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
-	40, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
-	34, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
-	57, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
-	5,  // 34: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
-	59, // 35: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
-	10, // 36: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
-	60, // 37: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
-	10, // 38: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
-	61, // 39: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
-	9,  // 40: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
-	10, // 41: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
-	14, // 42: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
-	13, // 43: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
-	15, // 44: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
-	62, // 45: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
-	10, // 46: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
-	23, // 47: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
-	22, // 48: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
-	13, // 49: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
-	19, // 50: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
-	19, // 51: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
-	63, // 52: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
-	18, // 53: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	64, // 54: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
-	21, // 55: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
-	26, // 56: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
-	27, // 57: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
-	29, // 58: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
-	30, // 59: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
-	32, // 60: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	36, // 61: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
-	36, // 62: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
-	38, // 63: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
-	37, // 64: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
-	39, // 65: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
-	65, // 66: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
-	66, // 67: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
-	67, // 68: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
-	21, // 69: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
-	61, // 70: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
-	63, // 71: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
-	62, // 72: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
-	61, // 73: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
-	61, // 74: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
-	61, // 75: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
-	68, // 76: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
-	61, // 77: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
-	61, // 78: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
-	1,  // 79: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
-	61, // 80: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
-	67, // 81: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
-	21, // 82: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
-	62, // 83: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
-	56, // 84: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 85: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 86: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	86, // [86:87] is the sub-list for method output_type
-	85, // [85:86] is the sub-list for method input_type
-	85, // [85:85] is the sub-list for extension type_name
-	85, // [85:85] is the sub-list for extension extendee
-	0,  // [0:85] is the sub-list for field type_name
+	17, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
+	29, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
+	42, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
+	43, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
+	46, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
+	47, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
+	48, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
+	49, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
+	50, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
+	51, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
+	52, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
+	21, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
+	41, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
+	35, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
+	58, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
+	13, // 34: holdfast.v1.HostMessage.peek:type_name -> holdfast.v1.Peek
+	5,  // 35: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
+	60, // 36: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
+	61, // 37: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
+	10, // 38: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
+	62, // 39: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
+	10, // 40: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
+	63, // 41: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
+	9,  // 42: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
+	10, // 43: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
+	15, // 44: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
+	14, // 45: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
+	64, // 46: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
+	65, // 47: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
+	16, // 48: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
+	66, // 49: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
+	67, // 50: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
+	68, // 51: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
+	10, // 52: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
+	24, // 53: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
+	23, // 54: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
+	14, // 55: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
+	20, // 56: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
+	20, // 57: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
+	69, // 58: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
+	19, // 59: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	70, // 60: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
+	22, // 61: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
+	27, // 62: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
+	28, // 63: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
+	30, // 64: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
+	31, // 65: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
+	33, // 66: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	37, // 67: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
+	37, // 68: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
+	39, // 69: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
+	38, // 70: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
+	40, // 71: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
+	71, // 72: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
+	72, // 73: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
+	73, // 74: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
+	22, // 75: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
+	63, // 76: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
+	69, // 77: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
+	66, // 78: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
+	63, // 79: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
+	63, // 80: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
+	63, // 81: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
+	74, // 82: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
+	63, // 83: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
+	63, // 84: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
+	1,  // 85: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
+	63, // 86: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
+	73, // 87: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
+	22, // 88: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
+	66, // 89: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
+	57, // 90: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
+	2,  // 91: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 92: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	92, // [92:93] is the sub-list for method output_type
+	91, // [91:92] is the sub-list for method input_type
+	91, // [91:91] is the sub-list for extension type_name
+	91, // [91:91] is the sub-list for extension extendee
+	0,  // [0:91] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }
@@ -5708,6 +5862,7 @@ func file_holdfast_v1_operator_proto_init() {
 	file_holdfast_v1_cluster_proto_init()
 	file_holdfast_v1_error_proto_init()
 	file_holdfast_v1_job_proto_init()
+	file_holdfast_v1_probe_proto_init()
 	file_holdfast_v1_operator_proto_msgTypes[0].OneofWrappers = []any{
 		(*OperatorMessage_Hello)(nil),
 		(*OperatorMessage_SplitsFound)(nil),
@@ -5745,27 +5900,28 @@ func file_holdfast_v1_operator_proto_init() {
 		(*HostMessage_SinkAck)(nil),
 		(*HostMessage_Input)(nil),
 		(*HostMessage_Watermark)(nil),
+		(*HostMessage_Peek)(nil),
 	}
 	file_holdfast_v1_operator_proto_msgTypes[2].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[8].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[12].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[15].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[24].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[13].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[16].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[25].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[28].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[30].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[37].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[53].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[26].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[29].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[31].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[38].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[54].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[55].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[56].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[57].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_operator_proto_rawDesc), len(file_holdfast_v1_operator_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   57,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

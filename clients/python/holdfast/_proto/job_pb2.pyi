@@ -1,4 +1,5 @@
 from . import error_pb2 as _error_pb2
+from . import probe_pb2 as _probe_pb2
 from . import quota_pb2 as _quota_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
@@ -807,7 +808,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[JobDescription, _Mapping]] = ...) -> None: ...
 
 class JobDescription(_message.Message):
-    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "owner", "usage")
+    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "owner", "usage", "processes")
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -823,6 +824,7 @@ class JobDescription(_message.Message):
     TOTALS_FIELD_NUMBER: _ClassVar[int]
     OWNER_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
+    PROCESSES_FIELD_NUMBER: _ClassVar[int]
     summary: JobSummary
     spec: JobSpec
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskDescription]
@@ -838,7 +840,8 @@ class JobDescription(_message.Message):
     totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
     owner: str
     usage: _containers.RepeatedCompositeFieldContainer[_quota_pb2.Usage]
-    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ...) -> None: ...
+    processes: _containers.RepeatedCompositeFieldContainer[_probe_pb2.Process]
+    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ...) -> None: ...
 
 class ParallelismOverride(_message.Message):
     __slots__ = ("operator_uid", "parallelism", "declared", "auto")
@@ -977,7 +980,7 @@ class StateTransfer(_message.Message):
     def __init__(self, upload_checkpoint_id: _Optional[int] = ..., bytes: _Optional[int] = ..., total_bytes: _Optional[int] = ..., entries: _Optional[int] = ..., elapsed_ms: _Optional[int] = ...) -> None: ...
 
 class SubtaskFlow(_message.Message):
-    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals")
+    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions")
     RECORDS_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     BYTES_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -992,6 +995,7 @@ class SubtaskFlow(_message.Message):
     LATE_RECORDS_FIELD_NUMBER: _ClassVar[int]
     DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
+    FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
     records_in_per_second: float
     bytes_in_per_second: float
     records_out_per_second: float
@@ -1006,7 +1010,8 @@ class SubtaskFlow(_message.Message):
     late_records: int
     data_time_ms: int
     totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
-    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
+    functions: _containers.RepeatedCompositeFieldContainer[_probe_pb2.FunctionTime]
+    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ...) -> None: ...
 
 class HotKey(_message.Message):
     __slots__ = ("key", "percent")

@@ -1,6 +1,7 @@
 from . import cluster_pb2 as _cluster_pb2
 from . import error_pb2 as _error_pb2
 from . import job_pb2 as _job_pb2
+from . import probe_pb2 as _probe_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
@@ -75,7 +76,7 @@ class OperatorMessage(_message.Message):
     def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., splits_found: _Optional[_Union[SplitsFound, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., get: _Optional[_Union[Get, _Mapping]] = ..., flush: _Optional[_Union[Flush, _Mapping]] = ..., sink_output: _Optional[_Union[SinkOutput, _Mapping]] = ..., barrier_passed: _Optional[_Union[BarrierPassed, _Mapping]] = ..., checkpoint_ready: _Optional[_Union[CheckpointReady, _Mapping]] = ..., failed: _Optional[_Union[Failed, _Mapping]] = ..., finished: _Optional[_Union[Finished, _Mapping]] = ..., end_of_input: _Optional[_Union[EndOfInput, _Mapping]] = ..., input_processed: _Optional[_Union[InputProcessed, _Mapping]] = ..., source_times: _Optional[_Union[SourceTimes, _Mapping]] = ..., watermark_passed: _Optional[_Union[WatermarkPassed, _Mapping]] = ...) -> None: ...
 
 class HostMessage(_message.Message):
-    __slots__ = ("welcome", "discover_splits", "assign", "resume", "add_splits", "heartbeat_echo", "values", "flush_ack", "barrier", "checkpoint_complete", "checkpoint_aborted", "revoke", "fenced", "refused", "job_ended", "go_away", "restored_operator_state", "sink_ack", "input", "watermark")
+    __slots__ = ("welcome", "discover_splits", "assign", "resume", "add_splits", "heartbeat_echo", "values", "flush_ack", "barrier", "checkpoint_complete", "checkpoint_aborted", "revoke", "fenced", "refused", "job_ended", "go_away", "restored_operator_state", "sink_ack", "input", "watermark", "peek")
     WELCOME_FIELD_NUMBER: _ClassVar[int]
     DISCOVER_SPLITS_FIELD_NUMBER: _ClassVar[int]
     ASSIGN_FIELD_NUMBER: _ClassVar[int]
@@ -96,6 +97,7 @@ class HostMessage(_message.Message):
     SINK_ACK_FIELD_NUMBER: _ClassVar[int]
     INPUT_FIELD_NUMBER: _ClassVar[int]
     WATERMARK_FIELD_NUMBER: _ClassVar[int]
+    PEEK_FIELD_NUMBER: _ClassVar[int]
     welcome: Welcome
     discover_splits: DiscoverSplits
     assign: Assign
@@ -116,10 +118,11 @@ class HostMessage(_message.Message):
     sink_ack: SinkAck
     input: Input
     watermark: Watermark
-    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., discover_splits: _Optional[_Union[DiscoverSplits, _Mapping]] = ..., assign: _Optional[_Union[Assign, _Mapping]] = ..., resume: _Optional[_Union[Resume, _Mapping]] = ..., add_splits: _Optional[_Union[AddSplits, _Mapping]] = ..., heartbeat_echo: _Optional[_Union[HeartbeatEcho, _Mapping]] = ..., values: _Optional[_Union[Values, _Mapping]] = ..., flush_ack: _Optional[_Union[FlushAck, _Mapping]] = ..., barrier: _Optional[_Union[Barrier, _Mapping]] = ..., checkpoint_complete: _Optional[_Union[CheckpointComplete, _Mapping]] = ..., checkpoint_aborted: _Optional[_Union[CheckpointAborted, _Mapping]] = ..., revoke: _Optional[_Union[Revoke, _Mapping]] = ..., fenced: _Optional[_Union[Fenced, _Mapping]] = ..., refused: _Optional[_Union[Refused, _Mapping]] = ..., job_ended: _Optional[_Union[JobEnded, _Mapping]] = ..., go_away: _Optional[_Union[GoAway, _Mapping]] = ..., restored_operator_state: _Optional[_Union[RestoredOperatorState, _Mapping]] = ..., sink_ack: _Optional[_Union[SinkAck, _Mapping]] = ..., input: _Optional[_Union[Input, _Mapping]] = ..., watermark: _Optional[_Union[Watermark, _Mapping]] = ...) -> None: ...
+    peek: Peek
+    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., discover_splits: _Optional[_Union[DiscoverSplits, _Mapping]] = ..., assign: _Optional[_Union[Assign, _Mapping]] = ..., resume: _Optional[_Union[Resume, _Mapping]] = ..., add_splits: _Optional[_Union[AddSplits, _Mapping]] = ..., heartbeat_echo: _Optional[_Union[HeartbeatEcho, _Mapping]] = ..., values: _Optional[_Union[Values, _Mapping]] = ..., flush_ack: _Optional[_Union[FlushAck, _Mapping]] = ..., barrier: _Optional[_Union[Barrier, _Mapping]] = ..., checkpoint_complete: _Optional[_Union[CheckpointComplete, _Mapping]] = ..., checkpoint_aborted: _Optional[_Union[CheckpointAborted, _Mapping]] = ..., revoke: _Optional[_Union[Revoke, _Mapping]] = ..., fenced: _Optional[_Union[Fenced, _Mapping]] = ..., refused: _Optional[_Union[Refused, _Mapping]] = ..., job_ended: _Optional[_Union[JobEnded, _Mapping]] = ..., go_away: _Optional[_Union[GoAway, _Mapping]] = ..., restored_operator_state: _Optional[_Union[RestoredOperatorState, _Mapping]] = ..., sink_ack: _Optional[_Union[SinkAck, _Mapping]] = ..., input: _Optional[_Union[Input, _Mapping]] = ..., watermark: _Optional[_Union[Watermark, _Mapping]] = ..., peek: _Optional[_Union[Peek, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("protocol_version", "client_name", "client_version", "job_id", "operator_uids", "instance_id", "process_id", "resume", "accepts_moves", "accepts_edges", "accepts_divided", "task_slots", "release", "accepts_time")
+    __slots__ = ("protocol_version", "client_name", "client_version", "job_id", "operator_uids", "instance_id", "process_id", "resume", "accepts_moves", "accepts_edges", "accepts_divided", "task_slots", "release", "accepts_time", "process")
     PROTOCOL_VERSION_FIELD_NUMBER: _ClassVar[int]
     CLIENT_NAME_FIELD_NUMBER: _ClassVar[int]
     CLIENT_VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -134,6 +137,7 @@ class Hello(_message.Message):
     TASK_SLOTS_FIELD_NUMBER: _ClassVar[int]
     RELEASE_FIELD_NUMBER: _ClassVar[int]
     ACCEPTS_TIME_FIELD_NUMBER: _ClassVar[int]
+    PROCESS_FIELD_NUMBER: _ClassVar[int]
     protocol_version: int
     client_name: str
     client_version: str
@@ -148,7 +152,8 @@ class Hello(_message.Message):
     task_slots: int
     release: str
     accepts_time: bool
-    def __init__(self, protocol_version: _Optional[int] = ..., client_name: _Optional[str] = ..., client_version: _Optional[str] = ..., job_id: _Optional[str] = ..., operator_uids: _Optional[_Iterable[str]] = ..., instance_id: _Optional[str] = ..., process_id: _Optional[str] = ..., resume: _Optional[_Union[ResumeAttempt, _Mapping]] = ..., accepts_moves: _Optional[bool] = ..., accepts_edges: _Optional[bool] = ..., accepts_divided: _Optional[bool] = ..., task_slots: _Optional[int] = ..., release: _Optional[str] = ..., accepts_time: _Optional[bool] = ...) -> None: ...
+    process: _probe_pb2.Process
+    def __init__(self, protocol_version: _Optional[int] = ..., client_name: _Optional[str] = ..., client_version: _Optional[str] = ..., job_id: _Optional[str] = ..., operator_uids: _Optional[_Iterable[str]] = ..., instance_id: _Optional[str] = ..., process_id: _Optional[str] = ..., resume: _Optional[_Union[ResumeAttempt, _Mapping]] = ..., accepts_moves: _Optional[bool] = ..., accepts_edges: _Optional[bool] = ..., accepts_divided: _Optional[bool] = ..., task_slots: _Optional[int] = ..., release: _Optional[str] = ..., accepts_time: _Optional[bool] = ..., process: _Optional[_Union[_probe_pb2.Process, _Mapping]] = ...) -> None: ...
 
 class ResumeAttempt(_message.Message):
     __slots__ = ("attempt",)
@@ -247,14 +252,28 @@ class AddSplits(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ...) -> None: ...
 
 class Heartbeat(_message.Message):
-    __slots__ = ("sequence", "source", "in_hand")
+    __slots__ = ("sequence", "source", "in_hand", "samples", "log_lines")
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
     IN_HAND_FIELD_NUMBER: _ClassVar[int]
+    SAMPLES_FIELD_NUMBER: _ClassVar[int]
+    LOG_LINES_FIELD_NUMBER: _ClassVar[int]
     sequence: int
     source: SourceProgress
     in_hand: RecordPlace
-    def __init__(self, sequence: _Optional[int] = ..., source: _Optional[_Union[SourceProgress, _Mapping]] = ..., in_hand: _Optional[_Union[RecordPlace, _Mapping]] = ...) -> None: ...
+    samples: _containers.RepeatedCompositeFieldContainer[_probe_pb2.RecordSample]
+    log_lines: _containers.RepeatedCompositeFieldContainer[_probe_pb2.LogLine]
+    def __init__(self, sequence: _Optional[int] = ..., source: _Optional[_Union[SourceProgress, _Mapping]] = ..., in_hand: _Optional[_Union[RecordPlace, _Mapping]] = ..., samples: _Optional[_Iterable[_Union[_probe_pb2.RecordSample, _Mapping]]] = ..., log_lines: _Optional[_Iterable[_Union[_probe_pb2.LogLine, _Mapping]]] = ...) -> None: ...
+
+class Peek(_message.Message):
+    __slots__ = ("operator", "limit", "wait_ms")
+    OPERATOR_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    operator: str
+    limit: int
+    wait_ms: int
+    def __init__(self, operator: _Optional[str] = ..., limit: _Optional[int] = ..., wait_ms: _Optional[int] = ...) -> None: ...
 
 class RecordPlace(_message.Message):
     __slots__ = ("topic", "partition", "offset", "operator_uid")
@@ -269,7 +288,7 @@ class RecordPlace(_message.Message):
     def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., operator_uid: _Optional[str] = ...) -> None: ...
 
 class SourceProgress(_message.Message):
-    __slots__ = ("attempt", "records", "lag", "failed_records", "times", "late_records", "totals")
+    __slots__ = ("attempt", "records", "lag", "failed_records", "times", "late_records", "totals", "functions", "metrics", "metrics_truncated")
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     RECORDS_FIELD_NUMBER: _ClassVar[int]
     LAG_FIELD_NUMBER: _ClassVar[int]
@@ -277,6 +296,9 @@ class SourceProgress(_message.Message):
     TIMES_FIELD_NUMBER: _ClassVar[int]
     LATE_RECORDS_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
+    FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
+    METRICS_FIELD_NUMBER: _ClassVar[int]
+    METRICS_TRUNCATED_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     records: int
     lag: int
@@ -284,7 +306,10 @@ class SourceProgress(_message.Message):
     times: TaskTimes
     late_records: int
     totals: _containers.RepeatedCompositeFieldContainer[_job_pb2.OperatorTotals]
-    def __init__(self, attempt: _Optional[int] = ..., records: _Optional[int] = ..., lag: _Optional[int] = ..., failed_records: _Optional[int] = ..., times: _Optional[_Union[TaskTimes, _Mapping]] = ..., late_records: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
+    functions: _containers.RepeatedCompositeFieldContainer[_probe_pb2.FunctionTime]
+    metrics: _containers.RepeatedCompositeFieldContainer[_probe_pb2.Metric]
+    metrics_truncated: bool
+    def __init__(self, attempt: _Optional[int] = ..., records: _Optional[int] = ..., lag: _Optional[int] = ..., failed_records: _Optional[int] = ..., times: _Optional[_Union[TaskTimes, _Mapping]] = ..., late_records: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., metrics: _Optional[_Iterable[_Union[_probe_pb2.Metric, _Mapping]]] = ..., metrics_truncated: _Optional[bool] = ...) -> None: ...
 
 class TaskTimes(_message.Message):
     __slots__ = ("busy_ms", "idle_ms", "backpressured_ms")

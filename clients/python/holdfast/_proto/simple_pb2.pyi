@@ -117,30 +117,34 @@ TIMER_OPERATION_SET_PROCESSING: TimerOperation
 TIMER_OPERATION_DELETE_PROCESSING: TimerOperation
 
 class RunRequest(_message.Message):
-    __slots__ = ("plan", "answer", "heartbeat", "stop")
+    __slots__ = ("plan", "answer", "heartbeat", "stop", "report")
     PLAN_FIELD_NUMBER: _ClassVar[int]
     ANSWER_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     STOP_FIELD_NUMBER: _ClassVar[int]
+    REPORT_FIELD_NUMBER: _ClassVar[int]
     plan: Plan
     answer: Answer
     heartbeat: Heartbeat
     stop: Stop
-    def __init__(self, plan: _Optional[_Union[Plan, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., stop: _Optional[_Union[Stop, _Mapping]] = ...) -> None: ...
+    report: Report
+    def __init__(self, plan: _Optional[_Union[Plan, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., stop: _Optional[_Union[Stop, _Mapping]] = ..., report: _Optional[_Union[Report, _Mapping]] = ...) -> None: ...
 
 class RunResponse(_message.Message):
-    __slots__ = ("call", "heartbeat", "log", "end", "found")
+    __slots__ = ("call", "heartbeat", "log", "end", "found", "report_wanted")
     CALL_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     LOG_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     FOUND_FIELD_NUMBER: _ClassVar[int]
+    REPORT_WANTED_FIELD_NUMBER: _ClassVar[int]
     call: Call
     heartbeat: Heartbeat
     log: Log
     end: End
     found: Found
-    def __init__(self, call: _Optional[_Union[Call, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., log: _Optional[_Union[Log, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., found: _Optional[_Union[Found, _Mapping]] = ...) -> None: ...
+    report_wanted: ReportWanted
+    def __init__(self, call: _Optional[_Union[Call, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., log: _Optional[_Union[Log, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., found: _Optional[_Union[Found, _Mapping]] = ..., report_wanted: _Optional[_Union[ReportWanted, _Mapping]] = ...) -> None: ...
 
 class Heartbeat(_message.Message):
     __slots__ = ("timeout_ms", "ready", "ticket", "addresses", "working_for")
@@ -161,12 +165,78 @@ class Stop(_message.Message):
     def __init__(self) -> None: ...
 
 class Log(_message.Message):
-    __slots__ = ("level", "text")
+    __slots__ = ("level", "text", "time_ms")
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     TEXT_FIELD_NUMBER: _ClassVar[int]
+    TIME_MS_FIELD_NUMBER: _ClassVar[int]
     level: str
     text: str
-    def __init__(self, level: _Optional[str] = ..., text: _Optional[str] = ...) -> None: ...
+    time_ms: int
+    def __init__(self, level: _Optional[str] = ..., text: _Optional[str] = ..., time_ms: _Optional[int] = ...) -> None: ...
+
+class ReportWanted(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class Report(_message.Message):
+    __slots__ = ("functions", "log_lines")
+    FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
+    LOG_LINES_FIELD_NUMBER: _ClassVar[int]
+    functions: _containers.RepeatedCompositeFieldContainer[FunctionReport]
+    log_lines: _containers.RepeatedCompositeFieldContainer[Log]
+    def __init__(self, functions: _Optional[_Iterable[_Union[FunctionReport, _Mapping]]] = ..., log_lines: _Optional[_Iterable[_Union[Log, _Mapping]]] = ...) -> None: ...
+
+class FunctionReport(_message.Message):
+    __slots__ = ("instance", "name", "busy_ms", "metrics", "metrics_truncated")
+    INSTANCE_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    BUSY_MS_FIELD_NUMBER: _ClassVar[int]
+    METRICS_FIELD_NUMBER: _ClassVar[int]
+    METRICS_TRUNCATED_FIELD_NUMBER: _ClassVar[int]
+    instance: int
+    name: str
+    busy_ms: int
+    metrics: _containers.RepeatedCompositeFieldContainer[Metric]
+    metrics_truncated: bool
+    def __init__(self, instance: _Optional[int] = ..., name: _Optional[str] = ..., busy_ms: _Optional[int] = ..., metrics: _Optional[_Iterable[_Union[Metric, _Mapping]]] = ..., metrics_truncated: _Optional[bool] = ...) -> None: ...
+
+class Metric(_message.Message):
+    __slots__ = ("group", "name", "counter", "gauge", "histogram")
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    COUNTER_FIELD_NUMBER: _ClassVar[int]
+    GAUGE_FIELD_NUMBER: _ClassVar[int]
+    HISTOGRAM_FIELD_NUMBER: _ClassVar[int]
+    group: str
+    name: str
+    counter: int
+    gauge: float
+    histogram: Buckets
+    def __init__(self, group: _Optional[str] = ..., name: _Optional[str] = ..., counter: _Optional[int] = ..., gauge: _Optional[float] = ..., histogram: _Optional[_Union[Buckets, _Mapping]] = ...) -> None: ...
+
+class Buckets(_message.Message):
+    __slots__ = ("bounds", "counts", "sum", "min", "max")
+    BOUNDS_FIELD_NUMBER: _ClassVar[int]
+    COUNTS_FIELD_NUMBER: _ClassVar[int]
+    SUM_FIELD_NUMBER: _ClassVar[int]
+    MIN_FIELD_NUMBER: _ClassVar[int]
+    MAX_FIELD_NUMBER: _ClassVar[int]
+    bounds: _containers.RepeatedScalarFieldContainer[float]
+    counts: _containers.RepeatedScalarFieldContainer[int]
+    sum: float
+    min: float
+    max: float
+    def __init__(self, bounds: _Optional[_Iterable[float]] = ..., counts: _Optional[_Iterable[int]] = ..., sum: _Optional[float] = ..., min: _Optional[float] = ..., max: _Optional[float] = ...) -> None: ...
+
+class Sample(_message.Message):
+    __slots__ = ("function", "value", "cause")
+    FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
+    function: str
+    value: str
+    cause: int
+    def __init__(self, function: _Optional[str] = ..., value: _Optional[str] = ..., cause: _Optional[int] = ...) -> None: ...
 
 class End(_message.Message):
     __slots__ = ("exit_status", "message", "reason", "job_status")
@@ -181,7 +251,7 @@ class End(_message.Message):
     def __init__(self, exit_status: _Optional[int] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., job_status: _Optional[str] = ...) -> None: ...
 
 class Plan(_message.Message):
-    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows")
+    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports")
     class SettingsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -209,6 +279,9 @@ class Plan(_message.Message):
     ATTACH_FIELD_NUMBER: _ClassVar[int]
     SUBMITTED_FIELD_NUMBER: _ClassVar[int]
     DEAD_LETTER_ROWS_FIELD_NUMBER: _ClassVar[int]
+    HOST_FIELD_NUMBER: _ClassVar[int]
+    PID_FIELD_NUMBER: _ClassVar[int]
+    REPORTS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     steps: _containers.RepeatedCompositeFieldContainer[Step]
     settings: _containers.ScalarMap[str, str]
@@ -222,7 +295,10 @@ class Plan(_message.Message):
     attach: bool
     submitted: SubmittedJob
     dead_letter_rows: ConnectorSink
-    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ...) -> None: ...
+    host: str
+    pid: int
+    reports: bool
+    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ...) -> None: ...
 
 class SubmittedJob(_message.Message):
     __slots__ = ("job_id", "slots")
@@ -614,7 +690,14 @@ class Records(_message.Message):
     def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ..., revisions: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll")
+    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll", "peeks")
+    class PeeksEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     ID_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     INSTANCE_FIELD_NUMBER: _ClassVar[int]
@@ -632,6 +715,7 @@ class Call(_message.Message):
     KEY_SPANS_FIELD_NUMBER: _ClassVar[int]
     LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
     POLL_FIELD_NUMBER: _ClassVar[int]
+    PEEKS_FIELD_NUMBER: _ClassVar[int]
     id: int
     kind: CallKind
     instance: int
@@ -649,7 +733,8 @@ class Call(_message.Message):
     key_spans: _containers.RepeatedScalarFieldContainer[int]
     left_out: _containers.RepeatedCompositeFieldContainer[Read]
     poll: Poll
-    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ...) -> None: ...
+    peeks: _containers.ScalarMap[str, int]
+    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ..., peeks: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class Poll(_message.Message):
     __slots__ = ("split", "cursor", "limit")
@@ -723,7 +808,7 @@ class Open(_message.Message):
     def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ...) -> None: ...
 
 class Answer(_message.Message):
-    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled")
+    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled", "samples")
     ID_FIELD_NUMBER: _ClassVar[int]
     OUTPUTS_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
@@ -734,6 +819,7 @@ class Answer(_message.Message):
     READ_FIELD_NUMBER: _ClassVar[int]
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     POLLED_FIELD_NUMBER: _ClassVar[int]
+    SAMPLES_FIELD_NUMBER: _ClassVar[int]
     id: int
     outputs: _containers.RepeatedCompositeFieldContainer[Output]
     changes: _containers.RepeatedCompositeFieldContainer[Changes]
@@ -744,7 +830,8 @@ class Answer(_message.Message):
     read: Read
     splits: _containers.RepeatedScalarFieldContainer[str]
     polled: Polled
-    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ..., splits: _Optional[_Iterable[str]] = ..., polled: _Optional[_Union[Polled, _Mapping]] = ...) -> None: ...
+    samples: _containers.RepeatedCompositeFieldContainer[Sample]
+    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ..., splits: _Optional[_Iterable[str]] = ..., polled: _Optional[_Union[Polled, _Mapping]] = ..., samples: _Optional[_Iterable[_Union[Sample, _Mapping]]] = ...) -> None: ...
 
 class Output(_message.Message):
     __slots__ = ("output", "records", "causes")

@@ -78,6 +78,7 @@ export interface RunRequest {
   answer?: Answer | undefined;
   heartbeat?: Heartbeat | undefined;
   stop?: Stop | undefined;
+  report?: Report | undefined;
 }
 
 export interface RunResponse {
@@ -86,6 +87,7 @@ export interface RunResponse {
   log?: Log | undefined;
   end?: End | undefined;
   found?: Found | undefined;
+  reportWanted?: ReportWanted | undefined;
 }
 
 export interface Heartbeat {
@@ -102,6 +104,45 @@ export interface Stop {
 export interface Log {
   level: string;
   text: string;
+  timeMs: bigint;
+}
+
+export interface ReportWanted {
+}
+
+export interface Report {
+  functions: FunctionReport[];
+  logLines: Log[];
+}
+
+export interface FunctionReport {
+  instance: number;
+  name: string;
+  busyMs: bigint;
+  metrics: Metric[];
+  metricsTruncated: boolean;
+}
+
+export interface Metric {
+  group: string;
+  name: string;
+  counter?: bigint | undefined;
+  gauge?: number | undefined;
+  histogram?: Buckets | undefined;
+}
+
+export interface Buckets {
+  bounds: number[];
+  counts: bigint[];
+  sum: number;
+  min: number;
+  max: number;
+}
+
+export interface Sample {
+  function: string;
+  value: string;
+  cause: number;
 }
 
 export interface End {
@@ -125,6 +166,9 @@ export interface Plan {
   attach: boolean;
   submitted: SubmittedJob | undefined;
   deadLetterRows: ConnectorSink | undefined;
+  host: string;
+  pid: number;
+  reports: boolean;
 }
 
 export interface Plan_SettingsEntry {
@@ -378,6 +422,12 @@ export interface Call {
   keySpans: number[];
   leftOut: Read[];
   poll: Poll | undefined;
+  peeks: { [key: string]: number };
+}
+
+export interface Call_PeeksEntry {
+  key: string;
+  value: number;
 }
 
 export interface Poll {
@@ -433,6 +483,7 @@ export interface Answer {
   read: Read | undefined;
   splits: string[];
   polled: Polled | undefined;
+  samples: Sample[];
 }
 
 export interface Output {
@@ -508,7 +559,7 @@ export interface QueryEntry {
 }
 
 function createBaseRunRequest(): RunRequest {
-  return { plan: undefined, answer: undefined, heartbeat: undefined, stop: undefined };
+  return { plan: undefined, answer: undefined, heartbeat: undefined, stop: undefined, report: undefined };
 }
 
 export const RunRequest: MessageFns<RunRequest> = {
@@ -524,6 +575,9 @@ export const RunRequest: MessageFns<RunRequest> = {
     }
     if (message.stop !== undefined) {
       Stop.encode(message.stop, writer.uint32(34).fork()).join();
+    }
+    if (message.report !== undefined) {
+      Report.encode(message.report, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -573,6 +627,14 @@ export const RunRequest: MessageFns<RunRequest> = {
             message.stop = Stop.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.report = Report.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -598,12 +660,22 @@ export const RunRequest: MessageFns<RunRequest> = {
       ? Heartbeat.fromPartial(object.heartbeat)
       : undefined;
     message.stop = (object.stop !== undefined && object.stop !== null) ? Stop.fromPartial(object.stop) : undefined;
+    message.report = (object.report !== undefined && object.report !== null)
+      ? Report.fromPartial(object.report)
+      : undefined;
     return message;
   },
 };
 
 function createBaseRunResponse(): RunResponse {
-  return { call: undefined, heartbeat: undefined, log: undefined, end: undefined, found: undefined };
+  return {
+    call: undefined,
+    heartbeat: undefined,
+    log: undefined,
+    end: undefined,
+    found: undefined,
+    reportWanted: undefined,
+  };
 }
 
 export const RunResponse: MessageFns<RunResponse> = {
@@ -622,6 +694,9 @@ export const RunResponse: MessageFns<RunResponse> = {
     }
     if (message.found !== undefined) {
       Found.encode(message.found, writer.uint32(42).fork()).join();
+    }
+    if (message.reportWanted !== undefined) {
+      ReportWanted.encode(message.reportWanted, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -679,6 +754,14 @@ export const RunResponse: MessageFns<RunResponse> = {
             message.found = Found.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.reportWanted = ReportWanted.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -703,6 +786,9 @@ export const RunResponse: MessageFns<RunResponse> = {
     message.log = (object.log !== undefined && object.log !== null) ? Log.fromPartial(object.log) : undefined;
     message.end = (object.end !== undefined && object.end !== null) ? End.fromPartial(object.end) : undefined;
     message.found = (object.found !== undefined && object.found !== null) ? Found.fromPartial(object.found) : undefined;
+    message.reportWanted = (object.reportWanted !== undefined && object.reportWanted !== null)
+      ? ReportWanted.fromPartial(object.reportWanted)
+      : undefined;
     return message;
   },
 };
@@ -854,7 +940,7 @@ export const Stop: MessageFns<Stop> = {
 };
 
 function createBaseLog(): Log {
-  return { level: "", text: "" };
+  return { level: "", text: "", timeMs: 0n };
 }
 
 export const Log: MessageFns<Log> = {
@@ -864,6 +950,12 @@ export const Log: MessageFns<Log> = {
     }
     if (message.text !== "") {
       writer.uint32(18).string(message.text);
+    }
+    if (message.timeMs !== 0n) {
+      if (BigInt.asIntN(64, message.timeMs) !== message.timeMs) {
+        throw new globalThis.Error("value provided for field message.timeMs of type int64 too large");
+      }
+      writer.uint32(24).int64(message.timeMs);
     }
     return writer;
   },
@@ -897,6 +989,14 @@ export const Log: MessageFns<Log> = {
             message.text = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.timeMs = reader.int64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -916,6 +1016,544 @@ export const Log: MessageFns<Log> = {
     const message = createBaseLog();
     message.level = object.level ?? "";
     message.text = object.text ?? "";
+    message.timeMs = (object.timeMs !== undefined && object.timeMs !== null) ? BigInt(object.timeMs) : 0n;
+    return message;
+  },
+};
+
+function createBaseReportWanted(): ReportWanted {
+  return {};
+}
+
+export const ReportWanted: MessageFns<ReportWanted> = {
+  encode(_: ReportWanted, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportWanted {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportWanted();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ReportWanted>): ReportWanted {
+    return ReportWanted.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ReportWanted>): ReportWanted {
+    const message = createBaseReportWanted();
+    return message;
+  },
+};
+
+function createBaseReport(): Report {
+  return { functions: [], logLines: [] };
+}
+
+export const Report: MessageFns<Report> = {
+  encode(message: Report, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.functions) {
+      FunctionReport.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.logLines) {
+      Log.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Report {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.functions.push(FunctionReport.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.logLines.push(Log.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Report>): Report {
+    return Report.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Report>): Report {
+    const message = createBaseReport();
+    message.functions = object.functions?.map((e) => FunctionReport.fromPartial(e)) || [];
+    message.logLines = object.logLines?.map((e) => Log.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFunctionReport(): FunctionReport {
+  return { instance: 0, name: "", busyMs: 0n, metrics: [], metricsTruncated: false };
+}
+
+export const FunctionReport: MessageFns<FunctionReport> = {
+  encode(message: FunctionReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.instance !== 0) {
+      writer.uint32(8).uint32(message.instance);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.busyMs !== 0n) {
+      if (BigInt.asUintN(64, message.busyMs) !== message.busyMs) {
+        throw new globalThis.Error("value provided for field message.busyMs of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.busyMs);
+    }
+    for (const v of message.metrics) {
+      Metric.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.metricsTruncated !== false) {
+      writer.uint32(40).bool(message.metricsTruncated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FunctionReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFunctionReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.instance = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.busyMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.metrics.push(Metric.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.metricsTruncated = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FunctionReport>): FunctionReport {
+    return FunctionReport.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FunctionReport>): FunctionReport {
+    const message = createBaseFunctionReport();
+    message.instance = object.instance ?? 0;
+    message.name = object.name ?? "";
+    message.busyMs = (object.busyMs !== undefined && object.busyMs !== null) ? BigInt(object.busyMs) : 0n;
+    message.metrics = object.metrics?.map((e) => Metric.fromPartial(e)) || [];
+    message.metricsTruncated = object.metricsTruncated ?? false;
+    return message;
+  },
+};
+
+function createBaseMetric(): Metric {
+  return { group: "", name: "", counter: undefined, gauge: undefined, histogram: undefined };
+}
+
+export const Metric: MessageFns<Metric> = {
+  encode(message: Metric, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.group !== "") {
+      writer.uint32(10).string(message.group);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.counter !== undefined) {
+      if (BigInt.asIntN(64, message.counter) !== message.counter) {
+        throw new globalThis.Error("value provided for field message.counter of type sint64 too large");
+      }
+      writer.uint32(24).sint64(message.counter);
+    }
+    if (message.gauge !== undefined) {
+      writer.uint32(33).double(message.gauge);
+    }
+    if (message.histogram !== undefined) {
+      Buckets.encode(message.histogram, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Metric {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMetric();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.counter = reader.sint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.gauge = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.histogram = Buckets.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Metric>): Metric {
+    return Metric.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Metric>): Metric {
+    const message = createBaseMetric();
+    message.group = object.group ?? "";
+    message.name = object.name ?? "";
+    message.counter = (object.counter !== undefined && object.counter !== null) ? BigInt(object.counter) : undefined;
+    message.gauge = object.gauge ?? undefined;
+    message.histogram = (object.histogram !== undefined && object.histogram !== null)
+      ? Buckets.fromPartial(object.histogram)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBuckets(): Buckets {
+  return { bounds: [], counts: [], sum: 0, min: 0, max: 0 };
+}
+
+export const Buckets: MessageFns<Buckets> = {
+  encode(message: Buckets, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.bounds.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.bounds) {
+        writer.double(v);
+      }
+      writer.join();
+    }
+    if (message.counts.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.counts) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field counts of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.sum !== 0) {
+      writer.uint32(25).double(message.sum);
+    }
+    if (message.min !== 0) {
+      writer.uint32(33).double(message.min);
+    }
+    if (message.max !== 0) {
+      writer.uint32(41).double(message.max);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Buckets {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBuckets();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 9) {
+              message.bounds.push(reader.double());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.bounds.push(reader.double());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.counts.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.counts.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.sum = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.min = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.max = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Buckets>): Buckets {
+    return Buckets.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Buckets>): Buckets {
+    const message = createBaseBuckets();
+    message.bounds = object.bounds?.map((e) => e) || [];
+    message.counts = object.counts?.map((e) => BigInt(e)) || [];
+    message.sum = object.sum ?? 0;
+    message.min = object.min ?? 0;
+    message.max = object.max ?? 0;
+    return message;
+  },
+};
+
+function createBaseSample(): Sample {
+  return { function: "", value: "", cause: 0 };
+}
+
+export const Sample: MessageFns<Sample> = {
+  encode(message: Sample, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message.cause !== 0) {
+      writer.uint32(24).uint32(message.cause);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Sample {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSample();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.cause = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Sample>): Sample {
+    return Sample.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Sample>): Sample {
+    const message = createBaseSample();
+    message.function = object.function ?? "";
+    message.value = object.value ?? "";
+    message.cause = object.cause ?? 0;
     return message;
   },
 };
@@ -1026,6 +1664,9 @@ function createBasePlan(): Plan {
     attach: false,
     submitted: undefined,
     deadLetterRows: undefined,
+    host: "",
+    pid: 0,
+    reports: false,
   };
 }
 
@@ -1069,6 +1710,15 @@ export const Plan: MessageFns<Plan> = {
     }
     if (message.deadLetterRows !== undefined) {
       ConnectorSink.encode(message.deadLetterRows, writer.uint32(106).fork()).join();
+    }
+    if (message.host !== "") {
+      writer.uint32(114).string(message.host);
+    }
+    if (message.pid !== 0) {
+      writer.uint32(120).uint32(message.pid);
+    }
+    if (message.reports !== false) {
+      writer.uint32(128).bool(message.reports);
     }
     return writer;
   },
@@ -1196,6 +1846,30 @@ export const Plan: MessageFns<Plan> = {
             message.deadLetterRows = ConnectorSink.decode(reader, reader.uint32());
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.pid = reader.uint32();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.reports = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1248,6 +1922,9 @@ export const Plan: MessageFns<Plan> = {
     message.deadLetterRows = (object.deadLetterRows !== undefined && object.deadLetterRows !== null)
       ? ConnectorSink.fromPartial(object.deadLetterRows)
       : undefined;
+    message.host = object.host ?? "";
+    message.pid = object.pid ?? 0;
+    message.reports = object.reports ?? false;
     return message;
   },
 };
@@ -4643,6 +5320,7 @@ function createBaseCall(): Call {
     keySpans: [],
     leftOut: [],
     poll: undefined,
+    peeks: {},
   };
 }
 
@@ -4722,6 +5400,9 @@ export const Call: MessageFns<Call> = {
     if (message.poll !== undefined) {
       Poll.encode(message.poll, writer.uint32(138).fork()).join();
     }
+    globalThis.Object.entries(message.peeks).forEach(([key, value]: [string, number]) => {
+      Call_PeeksEntry.encode({ key: key as any, value }, writer.uint32(146).fork()).join();
+    });
     return writer;
   },
 
@@ -4894,6 +5575,17 @@ export const Call: MessageFns<Call> = {
             message.poll = Poll.decode(reader, reader.uint32());
             continue;
           }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            const entry18 = Call_PeeksEntry.decode(reader, reader.uint32());
+            if (entry18.value !== undefined) {
+              message.peeks[entry18.key] = entry18.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4934,6 +5626,82 @@ export const Call: MessageFns<Call> = {
     message.keySpans = object.keySpans?.map((e) => e) || [];
     message.leftOut = object.leftOut?.map((e) => Read.fromPartial(e)) || [];
     message.poll = (object.poll !== undefined && object.poll !== null) ? Poll.fromPartial(object.poll) : undefined;
+    message.peeks = (globalThis.Object.entries(object.peeks ?? {}) as [string, number][]).reduce(
+      (acc: { [key: string]: number }, [key, value]: [string, number]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.Number(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseCall_PeeksEntry(): Call_PeeksEntry {
+  return { key: "", value: 0 };
+}
+
+export const Call_PeeksEntry: MessageFns<Call_PeeksEntry> = {
+  encode(message: Call_PeeksEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== 0) {
+      writer.uint32(16).uint32(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Call_PeeksEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCall_PeeksEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.value = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Call_PeeksEntry>): Call_PeeksEntry {
+    return Call_PeeksEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Call_PeeksEntry>): Call_PeeksEntry {
+    const message = createBaseCall_PeeksEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? 0;
     return message;
   },
 };
@@ -5538,6 +6306,7 @@ function createBaseAnswer(): Answer {
     read: undefined,
     splits: [],
     polled: undefined,
+    samples: [],
   };
 }
 
@@ -5575,6 +6344,9 @@ export const Answer: MessageFns<Answer> = {
     }
     if (message.polled !== undefined) {
       Polled.encode(message.polled, writer.uint32(82).fork()).join();
+    }
+    for (const v of message.samples) {
+      Sample.encode(v!, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -5672,6 +6444,14 @@ export const Answer: MessageFns<Answer> = {
             message.polled = Polled.decode(reader, reader.uint32());
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.samples.push(Sample.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5705,6 +6485,7 @@ export const Answer: MessageFns<Answer> = {
     message.polled = (object.polled !== undefined && object.polled !== null)
       ? Polled.fromPartial(object.polled)
       : undefined;
+    message.samples = object.samples?.map((e) => Sample.fromPartial(e)) || [];
     return message;
   },
 };

@@ -470,6 +470,7 @@ type RunRequest struct {
 	//	*RunRequest_Answer
 	//	*RunRequest_Heartbeat
 	//	*RunRequest_Stop
+	//	*RunRequest_Report
 	Message       isRunRequest_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -548,6 +549,15 @@ func (x *RunRequest) GetStop() *Stop {
 	return nil
 }
 
+func (x *RunRequest) GetReport() *Report {
+	if x != nil {
+		if x, ok := x.Message.(*RunRequest_Report); ok {
+			return x.Report
+		}
+	}
+	return nil
+}
+
 type isRunRequest_Message interface {
 	isRunRequest_Message()
 }
@@ -569,6 +579,10 @@ type RunRequest_Stop struct {
 	Stop *Stop `protobuf:"bytes,4,opt,name=stop,proto3,oneof"`
 }
 
+type RunRequest_Report struct {
+	Report *Report `protobuf:"bytes,5,opt,name=report,proto3,oneof"`
+}
+
 func (*RunRequest_Plan) isRunRequest_Message() {}
 
 func (*RunRequest_Answer) isRunRequest_Message() {}
@@ -576,6 +590,8 @@ func (*RunRequest_Answer) isRunRequest_Message() {}
 func (*RunRequest_Heartbeat) isRunRequest_Message() {}
 
 func (*RunRequest_Stop) isRunRequest_Message() {}
+
+func (*RunRequest_Report) isRunRequest_Message() {}
 
 // RunResponse is what the node says.
 type RunResponse struct {
@@ -587,6 +603,7 @@ type RunResponse struct {
 	//	*RunResponse_Log
 	//	*RunResponse_End
 	//	*RunResponse_Found
+	//	*RunResponse_ReportWanted
 	Message       isRunResponse_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -674,6 +691,15 @@ func (x *RunResponse) GetFound() *Found {
 	return nil
 }
 
+func (x *RunResponse) GetReportWanted() *ReportWanted {
+	if x != nil {
+		if x, ok := x.Message.(*RunResponse_ReportWanted); ok {
+			return x.ReportWanted
+		}
+	}
+	return nil
+}
+
 type isRunResponse_Message interface {
 	isRunResponse_Message()
 }
@@ -698,6 +724,10 @@ type RunResponse_Found struct {
 	Found *Found `protobuf:"bytes,5,opt,name=found,proto3,oneof"`
 }
 
+type RunResponse_ReportWanted struct {
+	ReportWanted *ReportWanted `protobuf:"bytes,6,opt,name=report_wanted,json=reportWanted,proto3,oneof"`
+}
+
 func (*RunResponse_Call) isRunResponse_Message() {}
 
 func (*RunResponse_Heartbeat) isRunResponse_Message() {}
@@ -707,6 +737,8 @@ func (*RunResponse_Log) isRunResponse_Message() {}
 func (*RunResponse_End) isRunResponse_Message() {}
 
 func (*RunResponse_Found) isRunResponse_Message() {}
+
+func (*RunResponse_ReportWanted) isRunResponse_Message() {}
 
 // Heartbeat comes first on a stream, then every few seconds, and when one of its fields changes.
 type Heartbeat struct {
@@ -831,8 +863,10 @@ func (*Stop) Descriptor() ([]byte, []int) {
 type Log struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// INFO, WARN or ERROR.
-	Level         string `protobuf:"bytes,1,opt,name=level,proto3" json:"level,omitempty"`
-	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Level string `protobuf:"bytes,1,opt,name=level,proto3" json:"level,omitempty"`
+	Text  string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	// In a Report: when the program wrote the line, ms since 1970.
+	TimeMs        int64 `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -881,6 +915,444 @@ func (x *Log) GetText() string {
 	return ""
 }
 
+func (x *Log) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+// ReportWanted asks for a Report. Only a program with Plan.reports gets it.
+type ReportWanted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportWanted) Reset() {
+	*x = ReportWanted{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportWanted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportWanted) ProtoMessage() {}
+
+func (x *ReportWanted) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportWanted.ProtoReflect.Descriptor instead.
+func (*ReportWanted) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{5}
+}
+
+// Report has the times and metrics of the program's functions, and its new log lines (docs/simple-mode.md, "Reports").
+type Report struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of all open instances.
+	Functions     []*FunctionReport `protobuf:"bytes,1,rep,name=functions,proto3" json:"functions,omitempty"`
+	LogLines      []*Log            `protobuf:"bytes,2,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Report) Reset() {
+	*x = Report{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Report) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Report) ProtoMessage() {}
+
+func (x *Report) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Report.ProtoReflect.Descriptor instead.
+func (*Report) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Report) GetFunctions() []*FunctionReport {
+	if x != nil {
+		return x.Functions
+	}
+	return nil
+}
+
+func (x *Report) GetLogLines() []*Log {
+	if x != nil {
+		return x.LogLines
+	}
+	return nil
+}
+
+// FunctionReport describes one of the functions that an instance runs, since its OPEN.
+type FunctionReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Call.instance.
+	Instance uint32 `protobuf:"varint,1,opt,name=instance,proto3" json:"instance,omitempty"`
+	// For people, and for Call.peeks.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The time that went into the function, without the functions after it.
+	BusyMs  uint64    `protobuf:"varint,3,opt,name=busy_ms,json=busyMs,proto3" json:"busy_ms,omitempty"`
+	Metrics []*Metric `protobuf:"bytes,4,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	// The function has metrics beyond the limits, which are left out.
+	MetricsTruncated bool `protobuf:"varint,5,opt,name=metrics_truncated,json=metricsTruncated,proto3" json:"metrics_truncated,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *FunctionReport) Reset() {
+	*x = FunctionReport{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FunctionReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FunctionReport) ProtoMessage() {}
+
+func (x *FunctionReport) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FunctionReport.ProtoReflect.Descriptor instead.
+func (*FunctionReport) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *FunctionReport) GetInstance() uint32 {
+	if x != nil {
+		return x.Instance
+	}
+	return 0
+}
+
+func (x *FunctionReport) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *FunctionReport) GetBusyMs() uint64 {
+	if x != nil {
+		return x.BusyMs
+	}
+	return 0
+}
+
+func (x *FunctionReport) GetMetrics() []*Metric {
+	if x != nil {
+		return x.Metrics
+	}
+	return nil
+}
+
+func (x *FunctionReport) GetMetricsTruncated() bool {
+	if x != nil {
+		return x.MetricsTruncated
+	}
+	return false
+}
+
+// Metric is a metric of user code.
+type Metric struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of its groups, joined by dots; may be empty.
+	Group string `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Name  string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Types that are valid to be assigned to Value:
+	//
+	//	*Metric_Counter
+	//	*Metric_Gauge
+	//	*Metric_Histogram
+	Value         isMetric_Value `protobuf_oneof:"value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Metric) Reset() {
+	*x = Metric{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Metric) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Metric) ProtoMessage() {}
+
+func (x *Metric) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Metric.ProtoReflect.Descriptor instead.
+func (*Metric) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Metric) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Metric) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Metric) GetValue() isMetric_Value {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Metric) GetCounter() int64 {
+	if x != nil {
+		if x, ok := x.Value.(*Metric_Counter); ok {
+			return x.Counter
+		}
+	}
+	return 0
+}
+
+func (x *Metric) GetGauge() float64 {
+	if x != nil {
+		if x, ok := x.Value.(*Metric_Gauge); ok {
+			return x.Gauge
+		}
+	}
+	return 0
+}
+
+func (x *Metric) GetHistogram() *Buckets {
+	if x != nil {
+		if x, ok := x.Value.(*Metric_Histogram); ok {
+			return x.Histogram
+		}
+	}
+	return nil
+}
+
+type isMetric_Value interface {
+	isMetric_Value()
+}
+
+type Metric_Counter struct {
+	Counter int64 `protobuf:"zigzag64,3,opt,name=counter,proto3,oneof"`
+}
+
+type Metric_Gauge struct {
+	Gauge float64 `protobuf:"fixed64,4,opt,name=gauge,proto3,oneof"`
+}
+
+type Metric_Histogram struct {
+	Histogram *Buckets `protobuf:"bytes,5,opt,name=histogram,proto3,oneof"`
+}
+
+func (*Metric_Counter) isMetric_Value() {}
+
+func (*Metric_Gauge) isMetric_Value() {}
+
+func (*Metric_Histogram) isMetric_Value() {}
+
+// Buckets is the content of a histogram.
+type Buckets struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The inclusive upper bounds, ascending.
+	Bounds []float64 `protobuf:"fixed64,1,rep,packed,name=bounds,proto3" json:"bounds,omitempty"`
+	// One for each bound, and a last one for greater values. They are not cumulative.
+	Counts []uint64 `protobuf:"varint,2,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	Sum    float64  `protobuf:"fixed64,3,opt,name=sum,proto3" json:"sum,omitempty"`
+	// Both are 0 while there is no value.
+	Min           float64 `protobuf:"fixed64,4,opt,name=min,proto3" json:"min,omitempty"`
+	Max           float64 `protobuf:"fixed64,5,opt,name=max,proto3" json:"max,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Buckets) Reset() {
+	*x = Buckets{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Buckets) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Buckets) ProtoMessage() {}
+
+func (x *Buckets) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Buckets.ProtoReflect.Descriptor instead.
+func (*Buckets) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Buckets) GetBounds() []float64 {
+	if x != nil {
+		return x.Bounds
+	}
+	return nil
+}
+
+func (x *Buckets) GetCounts() []uint64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *Buckets) GetSum() float64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
+func (x *Buckets) GetMin() float64 {
+	if x != nil {
+		return x.Min
+	}
+	return 0
+}
+
+func (x *Buckets) GetMax() float64 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+// Sample is a value that a function has emitted, as text for people.
+type Sample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// FunctionReport.name.
+	Function string `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"`
+	Value    string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// As in Output.causes.
+	Cause         uint32 `protobuf:"varint,3,opt,name=cause,proto3" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sample) Reset() {
+	*x = Sample{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sample) ProtoMessage() {}
+
+func (x *Sample) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sample.ProtoReflect.Descriptor instead.
+func (*Sample) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Sample) GetFunction() string {
+	if x != nil {
+		return x.Function
+	}
+	return ""
+}
+
+func (x *Sample) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Sample) GetCause() uint32 {
+	if x != nil {
+		return x.Cause
+	}
+	return 0
+}
+
 // End is the last message. The program opens no further stream.
 type End struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -898,7 +1370,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[5]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +1382,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[5]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +1395,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *End) GetExitStatus() uint32 {
@@ -983,13 +1455,18 @@ type Plan struct {
 	Submitted *SubmittedJob `protobuf:"bytes,12,opt,name=submitted,proto3" json:"submitted,omitempty"`
 	// In place of dead_letters: a sink that gets a row for each record that fails (S26).
 	DeadLetterRows *ConnectorSink `protobuf:"bytes,13,opt,name=dead_letter_rows,json=deadLetterRows,proto3" json:"dead_letter_rows,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The name of the program's machine, and its process id there.
+	Host string `protobuf:"bytes,14,opt,name=host,proto3" json:"host,omitempty"`
+	Pid  uint32 `protobuf:"varint,15,opt,name=pid,proto3" json:"pid,omitempty"`
+	// The program answers ReportWanted and Call.peeks.
+	Reports       bool `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[6]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1478,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[6]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1491,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Plan) GetJobName() string {
@@ -1108,6 +1585,27 @@ func (x *Plan) GetDeadLetterRows() *ConnectorSink {
 	return nil
 }
 
+func (x *Plan) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *Plan) GetPid() uint32 {
+	if x != nil {
+		return x.Pid
+	}
+	return 0
+}
+
+func (x *Plan) GetReports() bool {
+	if x != nil {
+		return x.Reports
+	}
+	return false
+}
+
 // SubmittedJob is what JobService.Submit has answered.
 type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1120,7 +1618,7 @@ type SubmittedJob struct {
 
 func (x *SubmittedJob) Reset() {
 	*x = SubmittedJob{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[7]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1630,7 @@ func (x *SubmittedJob) String() string {
 func (*SubmittedJob) ProtoMessage() {}
 
 func (x *SubmittedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[7]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1643,7 @@ func (x *SubmittedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedJob.ProtoReflect.Descriptor instead.
 func (*SubmittedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SubmittedJob) GetJobId() string {
@@ -1198,7 +1696,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[8]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1708,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[8]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1721,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Step) GetUid() string {
@@ -1456,7 +1954,7 @@ type RecordErrors struct {
 
 func (x *RecordErrors) Reset() {
 	*x = RecordErrors{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1468,7 +1966,7 @@ func (x *RecordErrors) String() string {
 func (*RecordErrors) ProtoMessage() {}
 
 func (x *RecordErrors) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1979,7 @@ func (x *RecordErrors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordErrors.ProtoReflect.Descriptor instead.
 func (*RecordErrors) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RecordErrors) GetAction() string {
@@ -1551,7 +2049,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1563,7 +2061,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1576,7 +2074,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Input) GetStep() uint32 {
@@ -1639,7 +2137,7 @@ type KafkaSource struct {
 
 func (x *KafkaSource) Reset() {
 	*x = KafkaSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1651,7 +2149,7 @@ func (x *KafkaSource) String() string {
 func (*KafkaSource) ProtoMessage() {}
 
 func (x *KafkaSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1664,7 +2162,7 @@ func (x *KafkaSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSource.ProtoReflect.Descriptor instead.
 func (*KafkaSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *KafkaSource) GetTopics() []string {
@@ -1754,7 +2252,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1766,7 +2264,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1779,7 +2277,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Offsets) GetMode() string {
@@ -1822,7 +2320,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +2332,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +2345,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -1883,7 +2381,7 @@ type GivenSource struct {
 
 func (x *GivenSource) Reset() {
 	*x = GivenSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +2393,7 @@ func (x *GivenSource) String() string {
 func (*GivenSource) ProtoMessage() {}
 
 func (x *GivenSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2406,7 @@ func (x *GivenSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenSource.ProtoReflect.Descriptor instead.
 func (*GivenSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GivenSource) GetRecords() *Records {
@@ -1946,7 +2444,7 @@ type ConnectorSource struct {
 
 func (x *ConnectorSource) Reset() {
 	*x = ConnectorSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2456,7 @@ func (x *ConnectorSource) String() string {
 func (*ConnectorSource) ProtoMessage() {}
 
 func (x *ConnectorSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2469,7 @@ func (x *ConnectorSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectorSource.ProtoReflect.Descriptor instead.
 func (*ConnectorSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ConnectorSource) GetConnector() string {
@@ -2030,7 +2528,7 @@ type ProgramSource struct {
 
 func (x *ProgramSource) Reset() {
 	*x = ProgramSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2540,7 @@ func (x *ProgramSource) String() string {
 func (*ProgramSource) ProtoMessage() {}
 
 func (x *ProgramSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2553,7 @@ func (x *ProgramSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramSource.ProtoReflect.Descriptor instead.
 func (*ProgramSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ProgramSource) GetDiscoveryIntervalMs() uint64 {
@@ -2097,7 +2595,7 @@ type Watermarks struct {
 
 func (x *Watermarks) Reset() {
 	*x = Watermarks{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2607,7 @@ func (x *Watermarks) String() string {
 func (*Watermarks) ProtoMessage() {}
 
 func (x *Watermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2620,7 @@ func (x *Watermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermarks.ProtoReflect.Descriptor instead.
 func (*Watermarks) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Watermarks) GetOutOfOrdernessMs() uint64 {
@@ -2199,7 +2697,7 @@ type Function struct {
 
 func (x *Function) Reset() {
 	*x = Function{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2211,7 +2709,7 @@ func (x *Function) String() string {
 func (*Function) ProtoMessage() {}
 
 func (x *Function) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2224,7 +2722,7 @@ func (x *Function) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Function.ProtoReflect.Descriptor instead.
 func (*Function) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Function) GetStates() []*State {
@@ -2337,7 +2835,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2847,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2860,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *State) GetName() string {
@@ -2453,7 +2951,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2963,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +2976,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Window) GetAssigner() *WindowAssigner {
@@ -2566,7 +3064,7 @@ type WindowAssigner struct {
 
 func (x *WindowAssigner) Reset() {
 	*x = WindowAssigner{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +3076,7 @@ func (x *WindowAssigner) String() string {
 func (*WindowAssigner) ProtoMessage() {}
 
 func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +3089,7 @@ func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowAssigner.ProtoReflect.Descriptor instead.
 func (*WindowAssigner) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WindowAssigner) GetSizeMs() uint64 {
@@ -2672,7 +3170,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +3182,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +3195,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Join) GetKind() JoinKind {
@@ -2769,7 +3267,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +3279,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +3292,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -2840,7 +3338,7 @@ type KafkaSink struct {
 
 func (x *KafkaSink) Reset() {
 	*x = KafkaSink{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2852,7 +3350,7 @@ func (x *KafkaSink) String() string {
 func (*KafkaSink) ProtoMessage() {}
 
 func (x *KafkaSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2865,7 +3363,7 @@ func (x *KafkaSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSink.ProtoReflect.Descriptor instead.
 func (*KafkaSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KafkaSink) GetTopics() []string {
@@ -2904,7 +3402,7 @@ type ConnectorSink struct {
 
 func (x *ConnectorSink) Reset() {
 	*x = ConnectorSink{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2916,7 +3414,7 @@ func (x *ConnectorSink) String() string {
 func (*ConnectorSink) ProtoMessage() {}
 
 func (x *ConnectorSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2929,7 +3427,7 @@ func (x *ConnectorSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectorSink.ProtoReflect.Descriptor instead.
 func (*ConnectorSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ConnectorSink) GetConnector() string {
@@ -2966,7 +3464,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2978,7 +3476,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3489,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Column) GetData() []byte {
@@ -3037,7 +3535,7 @@ type Records struct {
 
 func (x *Records) Reset() {
 	*x = Records{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3547,7 @@ func (x *Records) String() string {
 func (*Records) ProtoMessage() {}
 
 func (x *Records) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3560,7 @@ func (x *Records) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Records.ProtoReflect.Descriptor instead.
 func (*Records) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Records) GetCount() uint32 {
@@ -3181,14 +3679,16 @@ type Call struct {
 	// With Function.reads_on_demand: the lists and maps that are null in states only because they are large. None has a map_key.
 	LeftOut []*Read `protobuf:"bytes,16,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	// Of POLL.
-	Poll          *Poll `protobuf:"bytes,17,opt,name=poll,proto3" json:"poll,omitempty"`
+	Poll *Poll `protobuf:"bytes,17,opt,name=poll,proto3" json:"poll,omitempty"`
+	// By FunctionReport.name: how many of the values that the function emits in this call are wanted in Answer.samples.
+	Peeks         map[string]uint32 `protobuf:"bytes,18,rep,name=peeks,proto3" json:"peeks,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3700,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3713,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3335,6 +3835,13 @@ func (x *Call) GetPoll() *Poll {
 	return nil
 }
 
+func (x *Call) GetPeeks() map[string]uint32 {
+	if x != nil {
+		return x.Peeks
+	}
+	return nil
+}
+
 // Poll asks a ProgramSource for the next records of a split.
 type Poll struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3349,7 +3856,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3868,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3881,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Poll) GetSplit() string {
@@ -3413,7 +3920,7 @@ type Polled struct {
 
 func (x *Polled) Reset() {
 	*x = Polled{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3425,7 +3932,7 @@ func (x *Polled) String() string {
 func (*Polled) ProtoMessage() {}
 
 func (x *Polled) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3438,7 +3945,7 @@ func (x *Polled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Polled.ProtoReflect.Descriptor instead.
 func (*Polled) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Polled) GetCursor() []byte {
@@ -3476,7 +3983,7 @@ type Read struct {
 
 func (x *Read) Reset() {
 	*x = Read{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3488,7 +3995,7 @@ func (x *Read) String() string {
 func (*Read) ProtoMessage() {}
 
 func (x *Read) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3501,7 +4008,7 @@ func (x *Read) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Read.ProtoReflect.Descriptor instead.
 func (*Read) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Read) GetState() uint32 {
@@ -3542,7 +4049,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3554,7 +4061,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3567,7 +4074,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Found) GetInstance() uint32 {
@@ -3623,7 +4130,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +4142,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +4155,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Open) GetJobName() string {
@@ -3733,14 +4240,16 @@ type Answer struct {
 	// Of SPLITS: the names of all splits.
 	Splits []string `protobuf:"bytes,9,rep,name=splits,proto3" json:"splits,omitempty"`
 	// Of POLL, in its last message. The records are in outputs.
-	Polled        *Polled `protobuf:"bytes,10,opt,name=polled,proto3" json:"polled,omitempty"`
+	Polled *Polled `protobuf:"bytes,10,opt,name=polled,proto3" json:"polled,omitempty"`
+	// See Call.peeks.
+	Samples       []*Sample `protobuf:"bytes,11,rep,name=samples,proto3" json:"samples,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3752,7 +4261,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3765,7 +4274,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Answer) GetId() uint64 {
@@ -3838,6 +4347,13 @@ func (x *Answer) GetPolled() *Polled {
 	return nil
 }
 
+func (x *Answer) GetSamples() []*Sample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
 // Output is records that a function puts out.
 type Output struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3853,7 +4369,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3865,7 +4381,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3878,7 +4394,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Output) GetOutput() uint32 {
@@ -3920,7 +4436,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3932,7 +4448,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +4461,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Changes) GetState() uint32 {
@@ -3999,7 +4515,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4011,7 +4527,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4024,7 +4540,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Timers) GetKeyIndexes() []uint32 {
@@ -4074,7 +4590,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4086,7 +4602,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4099,7 +4615,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Failure) GetRecord() uint32 {
@@ -4160,7 +4676,7 @@ type DeliverRequest struct {
 
 func (x *DeliverRequest) Reset() {
 	*x = DeliverRequest{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4172,7 +4688,7 @@ func (x *DeliverRequest) String() string {
 func (*DeliverRequest) ProtoMessage() {}
 
 func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4185,7 +4701,7 @@ func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliverRequest.ProtoReflect.Descriptor instead.
 func (*DeliverRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeliverRequest) GetJob() string {
@@ -4227,7 +4743,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4239,7 +4755,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4252,7 +4768,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Rejection) GetIndex() uint32 {
@@ -4286,7 +4802,7 @@ type DeliverResponse struct {
 
 func (x *DeliverResponse) Reset() {
 	*x = DeliverResponse{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4298,7 +4814,7 @@ func (x *DeliverResponse) String() string {
 func (*DeliverResponse) ProtoMessage() {}
 
 func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4311,7 +4827,7 @@ func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliverResponse.ProtoReflect.Descriptor instead.
 func (*DeliverResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DeliverResponse) GetSink() string {
@@ -4368,7 +4884,7 @@ type QueryRequest struct {
 
 func (x *QueryRequest) Reset() {
 	*x = QueryRequest{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4380,7 +4896,7 @@ func (x *QueryRequest) String() string {
 func (*QueryRequest) ProtoMessage() {}
 
 func (x *QueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +4909,7 @@ func (x *QueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryRequest.ProtoReflect.Descriptor instead.
 func (*QueryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *QueryRequest) GetJob() string {
@@ -4473,7 +4989,7 @@ type QueryResponse struct {
 
 func (x *QueryResponse) Reset() {
 	*x = QueryResponse{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4485,7 +5001,7 @@ func (x *QueryResponse) String() string {
 func (*QueryResponse) ProtoMessage() {}
 
 func (x *QueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4498,7 +5014,7 @@ func (x *QueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResponse.ProtoReflect.Descriptor instead.
 func (*QueryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *QueryResponse) GetEntries() []*QueryEntry {
@@ -4534,7 +5050,7 @@ type QueryEntry struct {
 
 func (x *QueryEntry) Reset() {
 	*x = QueryEntry{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4546,7 +5062,7 @@ func (x *QueryEntry) String() string {
 func (*QueryEntry) ProtoMessage() {}
 
 func (x *QueryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4559,7 +5075,7 @@ func (x *QueryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryEntry.ProtoReflect.Descriptor instead.
 func (*QueryEntry) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *QueryEntry) GetKey() []byte {
@@ -4580,20 +5096,22 @@ var File_holdfast_simple_v1_simple_proto protoreflect.FileDescriptor
 
 const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\n" +
-	"\x1fholdfast/simple/v1/simple.proto\x12\x12holdfast.simple.v1\"\xec\x01\n" +
+	"\x1fholdfast/simple/v1/simple.proto\x12\x12holdfast.simple.v1\"\xa2\x02\n" +
 	"\n" +
 	"RunRequest\x12.\n" +
 	"\x04plan\x18\x01 \x01(\v2\x18.holdfast.simple.v1.PlanH\x00R\x04plan\x124\n" +
 	"\x06answer\x18\x02 \x01(\v2\x1a.holdfast.simple.v1.AnswerH\x00R\x06answer\x12=\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x1d.holdfast.simple.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
-	"\x04stop\x18\x04 \x01(\v2\x18.holdfast.simple.v1.StopH\x00R\x04stopB\t\n" +
-	"\amessage\"\x94\x02\n" +
+	"\x04stop\x18\x04 \x01(\v2\x18.holdfast.simple.v1.StopH\x00R\x04stop\x124\n" +
+	"\x06report\x18\x05 \x01(\v2\x1a.holdfast.simple.v1.ReportH\x00R\x06reportB\t\n" +
+	"\amessage\"\xdd\x02\n" +
 	"\vRunResponse\x12.\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.holdfast.simple.v1.CallH\x00R\x04call\x12=\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x1d.holdfast.simple.v1.HeartbeatH\x00R\theartbeat\x12+\n" +
 	"\x03log\x18\x03 \x01(\v2\x17.holdfast.simple.v1.LogH\x00R\x03log\x12+\n" +
 	"\x03end\x18\x04 \x01(\v2\x17.holdfast.simple.v1.EndH\x00R\x03end\x121\n" +
-	"\x05found\x18\x05 \x01(\v2\x19.holdfast.simple.v1.FoundH\x00R\x05foundB\t\n" +
+	"\x05found\x18\x05 \x01(\v2\x19.holdfast.simple.v1.FoundH\x00R\x05found\x12G\n" +
+	"\rreport_wanted\x18\x06 \x01(\v2 .holdfast.simple.v1.ReportWantedH\x00R\freportWantedB\t\n" +
 	"\amessage\"\x97\x01\n" +
 	"\tHeartbeat\x12\x1d\n" +
 	"\n" +
@@ -4603,17 +5121,45 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\taddresses\x18\x04 \x03(\tR\taddresses\x12\x1f\n" +
 	"\vworking_for\x18\x05 \x01(\tR\n" +
 	"workingFor\"\x06\n" +
-	"\x04Stop\"/\n" +
+	"\x04Stop\"H\n" +
 	"\x03Log\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\tR\x05level\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"w\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x17\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\x0e\n" +
+	"\fReportWanted\"\x80\x01\n" +
+	"\x06Report\x12@\n" +
+	"\tfunctions\x18\x01 \x03(\v2\".holdfast.simple.v1.FunctionReportR\tfunctions\x124\n" +
+	"\tlog_lines\x18\x02 \x03(\v2\x17.holdfast.simple.v1.LogR\blogLines\"\xbc\x01\n" +
+	"\x0eFunctionReport\x12\x1a\n" +
+	"\binstance\x18\x01 \x01(\rR\binstance\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x17\n" +
+	"\abusy_ms\x18\x03 \x01(\x04R\x06busyMs\x124\n" +
+	"\ametrics\x18\x04 \x03(\v2\x1a.holdfast.simple.v1.MetricR\ametrics\x12+\n" +
+	"\x11metrics_truncated\x18\x05 \x01(\bR\x10metricsTruncated\"\xac\x01\n" +
+	"\x06Metric\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
+	"\acounter\x18\x03 \x01(\x12H\x00R\acounter\x12\x16\n" +
+	"\x05gauge\x18\x04 \x01(\x01H\x00R\x05gauge\x12;\n" +
+	"\thistogram\x18\x05 \x01(\v2\x1b.holdfast.simple.v1.BucketsH\x00R\thistogramB\a\n" +
+	"\x05value\"o\n" +
+	"\aBuckets\x12\x16\n" +
+	"\x06bounds\x18\x01 \x03(\x01R\x06bounds\x12\x16\n" +
+	"\x06counts\x18\x02 \x03(\x04R\x06counts\x12\x10\n" +
+	"\x03sum\x18\x03 \x01(\x01R\x03sum\x12\x10\n" +
+	"\x03min\x18\x04 \x01(\x01R\x03min\x12\x10\n" +
+	"\x03max\x18\x05 \x01(\x01R\x03max\"P\n" +
+	"\x06Sample\x12\x1a\n" +
+	"\bfunction\x18\x01 \x01(\tR\bfunction\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\rR\x05cause\"w\n" +
 	"\x03End\x12\x1f\n" +
 	"\vexit_status\x18\x01 \x01(\rR\n" +
 	"exitStatus\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xda\x05\n" +
+	"job_status\x18\x04 \x01(\tR\tjobStatus\"\x9a\x06\n" +
 	"\x04Plan\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12.\n" +
 	"\x05steps\x18\x02 \x03(\v2\x18.holdfast.simple.v1.StepR\x05steps\x12B\n" +
@@ -4629,7 +5175,10 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x01(\v2\x1d.holdfast.simple.v1.KafkaSinkR\vdeadLetters\x12\x16\n" +
 	"\x06attach\x18\v \x01(\bR\x06attach\x12>\n" +
 	"\tsubmitted\x18\f \x01(\v2 .holdfast.simple.v1.SubmittedJobR\tsubmitted\x12K\n" +
-	"\x10dead_letter_rows\x18\r \x01(\v2!.holdfast.simple.v1.ConnectorSinkR\x0edeadLetterRows\x1a;\n" +
+	"\x10dead_letter_rows\x18\r \x01(\v2!.holdfast.simple.v1.ConnectorSinkR\x0edeadLetterRows\x12\x12\n" +
+	"\x04host\x18\x0e \x01(\tR\x04host\x12\x10\n" +
+	"\x03pid\x18\x0f \x01(\rR\x03pid\x12\x18\n" +
+	"\areports\x18\x10 \x01(\bR\areports\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -4847,7 +5396,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x03(\x03R\n" +
 	"windowEnds\x122\n" +
 	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\x128\n" +
-	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\x80\x05\n" +
+	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xf5\x05\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1c.holdfast.simple.v1.CallKindR\x04kind\x12\x1a\n" +
@@ -4867,7 +5416,12 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05round\x18\x0e \x01(\x04R\x05round\x12\x1b\n" +
 	"\tkey_spans\x18\x0f \x03(\rR\bkeySpans\x123\n" +
 	"\bleft_out\x18\x10 \x03(\v2\x18.holdfast.simple.v1.ReadR\aleftOut\x12,\n" +
-	"\x04poll\x18\x11 \x01(\v2\x18.holdfast.simple.v1.PollR\x04poll\"J\n" +
+	"\x04poll\x18\x11 \x01(\v2\x18.holdfast.simple.v1.PollR\x04poll\x129\n" +
+	"\x05peeks\x18\x12 \x03(\v2#.holdfast.simple.v1.Call.PeeksEntryR\x05peeks\x1a8\n" +
+	"\n" +
+	"PeeksEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"J\n" +
 	"\x04Poll\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\tR\x05split\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
@@ -4900,7 +5454,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05chain\x18\t \x01(\x04R\x05chain\x1aD\n" +
 	"\x16CustomParallelismEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xa7\x03\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xdd\x03\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x124\n" +
 	"\aoutputs\x18\x02 \x03(\v2\x1a.holdfast.simple.v1.OutputR\aoutputs\x125\n" +
@@ -4912,7 +5466,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x04read\x18\b \x01(\v2\x18.holdfast.simple.v1.ReadR\x04read\x12\x16\n" +
 	"\x06splits\x18\t \x03(\tR\x06splits\x122\n" +
 	"\x06polled\x18\n" +
-	" \x01(\v2\x1a.holdfast.simple.v1.PolledR\x06polled\"o\n" +
+	" \x01(\v2\x1a.holdfast.simple.v1.PolledR\x06polled\x124\n" +
+	"\asamples\x18\v \x03(\v2\x1a.holdfast.simple.v1.SampleR\asamples\"o\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\rR\x06output\x125\n" +
 	"\arecords\x18\x02 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords\x12\x16\n" +
@@ -5052,7 +5607,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -5066,148 +5621,163 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*Heartbeat)(nil),       // 9: holdfast.simple.v1.Heartbeat
 	(*Stop)(nil),            // 10: holdfast.simple.v1.Stop
 	(*Log)(nil),             // 11: holdfast.simple.v1.Log
-	(*End)(nil),             // 12: holdfast.simple.v1.End
-	(*Plan)(nil),            // 13: holdfast.simple.v1.Plan
-	(*SubmittedJob)(nil),    // 14: holdfast.simple.v1.SubmittedJob
-	(*Step)(nil),            // 15: holdfast.simple.v1.Step
-	(*RecordErrors)(nil),    // 16: holdfast.simple.v1.RecordErrors
-	(*Input)(nil),           // 17: holdfast.simple.v1.Input
-	(*KafkaSource)(nil),     // 18: holdfast.simple.v1.KafkaSource
-	(*Offsets)(nil),         // 19: holdfast.simple.v1.Offsets
-	(*PartitionOffset)(nil), // 20: holdfast.simple.v1.PartitionOffset
-	(*GivenSource)(nil),     // 21: holdfast.simple.v1.GivenSource
-	(*ConnectorSource)(nil), // 22: holdfast.simple.v1.ConnectorSource
-	(*ProgramSource)(nil),   // 23: holdfast.simple.v1.ProgramSource
-	(*Watermarks)(nil),      // 24: holdfast.simple.v1.Watermarks
-	(*Function)(nil),        // 25: holdfast.simple.v1.Function
-	(*State)(nil),           // 26: holdfast.simple.v1.State
-	(*Window)(nil),          // 27: holdfast.simple.v1.Window
-	(*WindowAssigner)(nil),  // 28: holdfast.simple.v1.WindowAssigner
-	(*Join)(nil),            // 29: holdfast.simple.v1.Join
-	(*Elsewhere)(nil),       // 30: holdfast.simple.v1.Elsewhere
-	(*KafkaSink)(nil),       // 31: holdfast.simple.v1.KafkaSink
-	(*ConnectorSink)(nil),   // 32: holdfast.simple.v1.ConnectorSink
-	(*Column)(nil),          // 33: holdfast.simple.v1.Column
-	(*Records)(nil),         // 34: holdfast.simple.v1.Records
-	(*Call)(nil),            // 35: holdfast.simple.v1.Call
-	(*Poll)(nil),            // 36: holdfast.simple.v1.Poll
-	(*Polled)(nil),          // 37: holdfast.simple.v1.Polled
-	(*Read)(nil),            // 38: holdfast.simple.v1.Read
-	(*Found)(nil),           // 39: holdfast.simple.v1.Found
-	(*Open)(nil),            // 40: holdfast.simple.v1.Open
-	(*Answer)(nil),          // 41: holdfast.simple.v1.Answer
-	(*Output)(nil),          // 42: holdfast.simple.v1.Output
-	(*Changes)(nil),         // 43: holdfast.simple.v1.Changes
-	(*Timers)(nil),          // 44: holdfast.simple.v1.Timers
-	(*Failure)(nil),         // 45: holdfast.simple.v1.Failure
-	(*DeliverRequest)(nil),  // 46: holdfast.simple.v1.DeliverRequest
-	(*Rejection)(nil),       // 47: holdfast.simple.v1.Rejection
-	(*DeliverResponse)(nil), // 48: holdfast.simple.v1.DeliverResponse
-	(*QueryRequest)(nil),    // 49: holdfast.simple.v1.QueryRequest
-	(*QueryResponse)(nil),   // 50: holdfast.simple.v1.QueryResponse
-	(*QueryEntry)(nil),      // 51: holdfast.simple.v1.QueryEntry
-	nil,                     // 52: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 53: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 54: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 55: holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	nil,                     // 56: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 57: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 58: holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	nil,                     // 59: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*ReportWanted)(nil),    // 12: holdfast.simple.v1.ReportWanted
+	(*Report)(nil),          // 13: holdfast.simple.v1.Report
+	(*FunctionReport)(nil),  // 14: holdfast.simple.v1.FunctionReport
+	(*Metric)(nil),          // 15: holdfast.simple.v1.Metric
+	(*Buckets)(nil),         // 16: holdfast.simple.v1.Buckets
+	(*Sample)(nil),          // 17: holdfast.simple.v1.Sample
+	(*End)(nil),             // 18: holdfast.simple.v1.End
+	(*Plan)(nil),            // 19: holdfast.simple.v1.Plan
+	(*SubmittedJob)(nil),    // 20: holdfast.simple.v1.SubmittedJob
+	(*Step)(nil),            // 21: holdfast.simple.v1.Step
+	(*RecordErrors)(nil),    // 22: holdfast.simple.v1.RecordErrors
+	(*Input)(nil),           // 23: holdfast.simple.v1.Input
+	(*KafkaSource)(nil),     // 24: holdfast.simple.v1.KafkaSource
+	(*Offsets)(nil),         // 25: holdfast.simple.v1.Offsets
+	(*PartitionOffset)(nil), // 26: holdfast.simple.v1.PartitionOffset
+	(*GivenSource)(nil),     // 27: holdfast.simple.v1.GivenSource
+	(*ConnectorSource)(nil), // 28: holdfast.simple.v1.ConnectorSource
+	(*ProgramSource)(nil),   // 29: holdfast.simple.v1.ProgramSource
+	(*Watermarks)(nil),      // 30: holdfast.simple.v1.Watermarks
+	(*Function)(nil),        // 31: holdfast.simple.v1.Function
+	(*State)(nil),           // 32: holdfast.simple.v1.State
+	(*Window)(nil),          // 33: holdfast.simple.v1.Window
+	(*WindowAssigner)(nil),  // 34: holdfast.simple.v1.WindowAssigner
+	(*Join)(nil),            // 35: holdfast.simple.v1.Join
+	(*Elsewhere)(nil),       // 36: holdfast.simple.v1.Elsewhere
+	(*KafkaSink)(nil),       // 37: holdfast.simple.v1.KafkaSink
+	(*ConnectorSink)(nil),   // 38: holdfast.simple.v1.ConnectorSink
+	(*Column)(nil),          // 39: holdfast.simple.v1.Column
+	(*Records)(nil),         // 40: holdfast.simple.v1.Records
+	(*Call)(nil),            // 41: holdfast.simple.v1.Call
+	(*Poll)(nil),            // 42: holdfast.simple.v1.Poll
+	(*Polled)(nil),          // 43: holdfast.simple.v1.Polled
+	(*Read)(nil),            // 44: holdfast.simple.v1.Read
+	(*Found)(nil),           // 45: holdfast.simple.v1.Found
+	(*Open)(nil),            // 46: holdfast.simple.v1.Open
+	(*Answer)(nil),          // 47: holdfast.simple.v1.Answer
+	(*Output)(nil),          // 48: holdfast.simple.v1.Output
+	(*Changes)(nil),         // 49: holdfast.simple.v1.Changes
+	(*Timers)(nil),          // 50: holdfast.simple.v1.Timers
+	(*Failure)(nil),         // 51: holdfast.simple.v1.Failure
+	(*DeliverRequest)(nil),  // 52: holdfast.simple.v1.DeliverRequest
+	(*Rejection)(nil),       // 53: holdfast.simple.v1.Rejection
+	(*DeliverResponse)(nil), // 54: holdfast.simple.v1.DeliverResponse
+	(*QueryRequest)(nil),    // 55: holdfast.simple.v1.QueryRequest
+	(*QueryResponse)(nil),   // 56: holdfast.simple.v1.QueryResponse
+	(*QueryEntry)(nil),      // 57: holdfast.simple.v1.QueryEntry
+	nil,                     // 58: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 59: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 60: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 61: holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	nil,                     // 62: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 63: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 64: holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	nil,                     // 65: holdfast.simple.v1.Call.PeeksEntry
+	nil,                     // 66: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
-	13, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
-	41, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
+	19, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
+	47, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
 	9,  // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	10, // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
-	35, // 4: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
-	9,  // 5: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
-	11, // 6: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
-	12, // 7: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
-	39, // 8: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
-	15, // 9: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	52, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	53, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
-	31, // 12: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	14, // 13: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
-	32, // 14: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	17, // 15: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
-	16, // 16: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
-	18, // 17: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
-	21, // 18: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
-	25, // 19: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
-	27, // 20: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
-	29, // 21: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
-	30, // 22: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
-	31, // 23: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
-	22, // 24: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
-	23, // 25: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
-	32, // 26: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
-	31, // 27: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	32, // 28: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	0,  // 29: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	54, // 30: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	19, // 31: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	19, // 32: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	24, // 33: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	20, // 34: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	34, // 35: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	24, // 36: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	55, // 37: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	24, // 38: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	24, // 39: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	26, // 40: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	26, // 41: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	1,  // 42: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	56, // 43: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	28, // 44: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	2,  // 45: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	3,  // 46: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	28, // 47: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	26, // 48: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	57, // 49: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	58, // 50: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	33, // 51: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	33, // 52: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	33, // 53: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	33, // 54: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	33, // 55: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	33, // 56: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
-	4,  // 57: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	40, // 58: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	34, // 59: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	33, // 60: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	33, // 61: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	38, // 62: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
-	36, // 63: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
-	59, // 64: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	42, // 65: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	43, // 66: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	44, // 67: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	45, // 68: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	38, // 69: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
-	37, // 70: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
-	34, // 71: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	5,  // 72: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	33, // 73: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	33, // 74: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	6,  // 75: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	33, // 76: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	47, // 77: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
-	34, // 78: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	26, // 79: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
-	51, // 80: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
-	7,  // 81: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	46, // 82: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	49, // 83: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
-	8,  // 84: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	48, // 85: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	50, // 86: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
-	84, // [84:87] is the sub-list for method output_type
-	81, // [81:84] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	13, // 4: holdfast.simple.v1.RunRequest.report:type_name -> holdfast.simple.v1.Report
+	41, // 5: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
+	9,  // 6: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
+	11, // 7: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
+	18, // 8: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
+	45, // 9: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
+	12, // 10: holdfast.simple.v1.RunResponse.report_wanted:type_name -> holdfast.simple.v1.ReportWanted
+	14, // 11: holdfast.simple.v1.Report.functions:type_name -> holdfast.simple.v1.FunctionReport
+	11, // 12: holdfast.simple.v1.Report.log_lines:type_name -> holdfast.simple.v1.Log
+	15, // 13: holdfast.simple.v1.FunctionReport.metrics:type_name -> holdfast.simple.v1.Metric
+	16, // 14: holdfast.simple.v1.Metric.histogram:type_name -> holdfast.simple.v1.Buckets
+	21, // 15: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
+	58, // 16: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	59, // 17: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	37, // 18: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	20, // 19: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
+	38, // 20: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	23, // 21: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
+	22, // 22: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
+	24, // 23: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
+	27, // 24: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
+	31, // 25: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
+	33, // 26: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
+	35, // 27: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
+	36, // 28: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
+	37, // 29: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
+	28, // 30: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
+	29, // 31: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
+	38, // 32: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
+	37, // 33: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	38, // 34: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	0,  // 35: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	60, // 36: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	25, // 37: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	25, // 38: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	30, // 39: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	26, // 40: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	40, // 41: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	30, // 42: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	61, // 43: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	30, // 44: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	30, // 45: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	32, // 46: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	32, // 47: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	1,  // 48: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	62, // 49: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	34, // 50: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	2,  // 51: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	3,  // 52: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	34, // 53: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	32, // 54: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	63, // 55: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	64, // 56: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	39, // 57: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	39, // 58: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	39, // 59: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	39, // 60: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	39, // 61: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	39, // 62: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	4,  // 63: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	46, // 64: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	40, // 65: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	39, // 66: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	39, // 67: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	44, // 68: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
+	42, // 69: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
+	65, // 70: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
+	66, // 71: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	48, // 72: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	49, // 73: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	50, // 74: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	51, // 75: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	44, // 76: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
+	43, // 77: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
+	17, // 78: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
+	40, // 79: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	5,  // 80: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	39, // 81: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	39, // 82: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	6,  // 83: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	39, // 84: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	53, // 85: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	40, // 86: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	32, // 87: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
+	57, // 88: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
+	7,  // 89: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	52, // 90: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	55, // 91: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
+	8,  // 92: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	54, // 93: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	56, // 94: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
+	92, // [92:95] is the sub-list for method output_type
+	89, // [89:92] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -5220,6 +5790,7 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*RunRequest_Answer)(nil),
 		(*RunRequest_Heartbeat)(nil),
 		(*RunRequest_Stop)(nil),
+		(*RunRequest_Report)(nil),
 	}
 	file_holdfast_simple_v1_simple_proto_msgTypes[1].OneofWrappers = []any{
 		(*RunResponse_Call)(nil),
@@ -5227,8 +5798,14 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*RunResponse_Log)(nil),
 		(*RunResponse_End)(nil),
 		(*RunResponse_Found)(nil),
+		(*RunResponse_ReportWanted)(nil),
 	}
 	file_holdfast_simple_v1_simple_proto_msgTypes[8].OneofWrappers = []any{
+		(*Metric_Counter)(nil),
+		(*Metric_Gauge)(nil),
+		(*Metric_Histogram)(nil),
+	}
+	file_holdfast_simple_v1_simple_proto_msgTypes[14].OneofWrappers = []any{
 		(*Step_KafkaSource)(nil),
 		(*Step_GivenSource)(nil),
 		(*Step_Function)(nil),
@@ -5240,18 +5817,18 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_ProgramSource)(nil),
 		(*Step_ConnectorSink)(nil),
 	}
-	file_holdfast_simple_v1_simple_proto_msgTypes[20].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[31].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[32].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[42].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[44].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[26].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[37].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[38].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[48].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[50].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   53,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -13,6 +13,7 @@ public  final class Answer extends
     changes_ = emptyProtobufList();
     operatorStates_ = emptyProtobufList();
     splits_ = emptyProtobufList();
+    samples_ = emptyProtobufList();
   }
   private int bitField0_;
   public static final int ID_FIELD_NUMBER = 1;
@@ -376,6 +377,65 @@ public  final class Answer extends
   private void clearPolled() {
     polled_ = null;
     bitField0_ = (bitField0_ & ~0x00000008);
+  }
+  public static final int SAMPLES_FIELD_NUMBER = 11;
+  private com.google.protobuf.Internal.ProtobufList<io.holdfast.simple.v1.Sample> samples_;
+  @java.lang.Override
+  public java.util.List<io.holdfast.simple.v1.Sample> getSamplesList() {
+    return samples_;
+  }
+  public java.util.List<? extends io.holdfast.simple.v1.SampleOrBuilder>
+      getSamplesOrBuilderList() {
+    return samples_;
+  }
+  @java.lang.Override
+  public int getSamplesCount() {
+    return samples_.size();
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Sample getSamples(int index) {
+    return samples_.get(index);
+  }
+  public io.holdfast.simple.v1.SampleOrBuilder getSamplesOrBuilder(
+      int index) {
+    return samples_.get(index);
+  }
+  private void ensureSamplesIsMutable() {
+    com.google.protobuf.Internal.ProtobufList<io.holdfast.simple.v1.Sample> tmp = samples_;
+    if (!tmp.isModifiable()) {
+      samples_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setSamples(
+      int index, io.holdfast.simple.v1.Sample value) {
+    java.util.Objects.requireNonNull(value);
+    ensureSamplesIsMutable();
+    samples_.set(index, value);
+  }
+  private void addSamples(io.holdfast.simple.v1.Sample value) {
+    java.util.Objects.requireNonNull(value);
+    ensureSamplesIsMutable();
+    samples_.add(value);
+  }
+  private void addSamples(
+      int index, io.holdfast.simple.v1.Sample value) {
+    java.util.Objects.requireNonNull(value);
+    ensureSamplesIsMutable();
+    samples_.add(index, value);
+  }
+  private void addAllSamples(
+      java.lang.Iterable<? extends io.holdfast.simple.v1.Sample> values) {
+    ensureSamplesIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, samples_);
+  }
+  private void clearSamples() {
+    samples_ = emptyProtobufList();
+  }
+  private void removeSamples(int index) {
+    ensureSamplesIsMutable();
+    samples_.remove(index);
   }
   public static io.holdfast.simple.v1.Answer parseFrom(
       java.nio.ByteBuffer data)
@@ -824,6 +884,78 @@ public  final class Answer extends
       instance.clearPolled();
       return this;
     }
+    @java.lang.Override
+    public java.util.List<io.holdfast.simple.v1.Sample> getSamplesList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getSamplesList());
+    }
+    @java.lang.Override
+    public int getSamplesCount() {
+      return instance.getSamplesCount();
+    }/**
+     * <pre>
+     * See Call.peeks.
+     * </pre>
+     *
+     * <code>repeated .holdfast.simple.v1.Sample samples = 11;</code>
+     */
+    @java.lang.Override
+    public io.holdfast.simple.v1.Sample getSamples(int index) {
+      return instance.getSamples(index);
+    }
+    public Builder setSamples(
+        int index, io.holdfast.simple.v1.Sample value) {
+      copyOnWrite();
+      instance.setSamples(index, value);
+      return this;
+    }
+    public Builder setSamples(
+        int index, io.holdfast.simple.v1.Sample.Builder builderForValue) {
+      copyOnWrite();
+      instance.setSamples(index,
+          builderForValue.build());
+      return this;
+    }
+    public Builder addSamples(io.holdfast.simple.v1.Sample value) {
+      copyOnWrite();
+      instance.addSamples(value);
+      return this;
+    }
+    public Builder addSamples(
+        int index, io.holdfast.simple.v1.Sample value) {
+      copyOnWrite();
+      instance.addSamples(index, value);
+      return this;
+    }
+    public Builder addSamples(
+        io.holdfast.simple.v1.Sample.Builder builderForValue) {
+      copyOnWrite();
+      instance.addSamples(builderForValue.build());
+      return this;
+    }
+    public Builder addSamples(
+        int index, io.holdfast.simple.v1.Sample.Builder builderForValue) {
+      copyOnWrite();
+      instance.addSamples(index,
+          builderForValue.build());
+      return this;
+    }
+    public Builder addAllSamples(
+        java.lang.Iterable<? extends io.holdfast.simple.v1.Sample> values) {
+      copyOnWrite();
+      instance.addAllSamples(values);
+      return this;
+    }
+    public Builder clearSamples() {
+      copyOnWrite();
+      instance.clearSamples();
+      return this;
+    }
+    public Builder removeSamples(int index) {
+      copyOnWrite();
+      instance.removeSamples(index);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -852,11 +984,13 @@ public  final class Answer extends
             "read_",
             "splits_",
             "polled_",
+            "samples_",
+            io.holdfast.simple.v1.Sample.class,
           };
           java.lang.String info =
-              "\u0000\n\u0000\u0001\u0001\n\n\u0000\u0004\u0000\u0001\u0003\u0002\u001b\u0003\u001b" +
-              "\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007\b\u1009\u0002\t\u021a" +
-              "\n\u1009\u0003";
+              "\u0000\u000b\u0000\u0001\u0001\u000b\u000b\u0000\u0005\u0000\u0001\u0003\u0002\u001b" +
+              "\u0003\u001b\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007\b\u1009" +
+              "\u0002\t\u021a\n\u1009\u0003\u000b\u001b";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

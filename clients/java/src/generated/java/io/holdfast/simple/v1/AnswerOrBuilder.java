@@ -33,4 +33,8 @@ public interface AnswerOrBuilder extends
       getSplitsBytes(int index);
   boolean hasPolled();
   io.holdfast.simple.v1.Polled getPolled();
+  java.util.List<io.holdfast.simple.v1.Sample>
+      getSamplesList();
+  io.holdfast.simple.v1.Sample getSamples(int index);
+  int getSamplesCount();
 }

@@ -455,6 +455,77 @@ public  final class Call extends
     poll_ = null;
     bitField0_ = (bitField0_ & ~0x00000008);
   }
+  public static final int PEEKS_FIELD_NUMBER = 18;
+  private static final class PeeksDefaultEntryHolder {
+    static final com.google.protobuf.MapEntryLite<
+        java.lang.String, java.lang.Integer> defaultEntry =
+            com.google.protobuf.MapEntryLite
+            .<java.lang.String, java.lang.Integer>newDefaultInstance(
+                com.google.protobuf.WireFormat.FieldType.STRING,
+                "",
+                com.google.protobuf.WireFormat.FieldType.UINT32,
+                0);
+  }
+  private com.google.protobuf.MapFieldLite<
+      java.lang.String, java.lang.Integer> peeks_ =
+          com.google.protobuf.MapFieldLite.emptyMapField();
+  private com.google.protobuf.MapFieldLite<java.lang.String, java.lang.Integer>
+  internalGetPeeks() {
+    return peeks_;
+  }
+  private com.google.protobuf.MapFieldLite<java.lang.String, java.lang.Integer>
+  internalGetMutablePeeks() {
+    if (!peeks_.isMutable()) {
+      peeks_ = peeks_.mutableCopy();
+    }
+    return peeks_;
+  }
+  @java.lang.Override
+  public int getPeeksCount() {
+    return internalGetPeeks().size();
+  }
+  @java.lang.Override
+  public boolean containsPeeks(
+      java.lang.String key) {
+    java.util.Objects.requireNonNull(key);
+    return internalGetPeeks().containsKey(key);
+  }
+  @java.lang.Override
+  @java.lang.Deprecated
+  public java.util.Map<java.lang.String, java.lang.Integer> getPeeks() {
+    return getPeeksMap();
+  }
+  @java.lang.Override
+  public java.util.Map<java.lang.String, java.lang.Integer> getPeeksMap() {
+    return java.util.Collections.unmodifiableMap(
+        internalGetPeeks());
+  }
+  @java.lang.Override
+  public int getPeeksOrDefault(
+      java.lang.String key,
+      int defaultValue) {
+    java.util.Objects.requireNonNull(key);
+    java.util.Map<java.lang.String, java.lang.Integer> map =
+        internalGetPeeks();
+    java.lang.Integer v = map.get(key);
+    return v != null ? v : defaultValue;
+  }
+  @java.lang.Override
+  public int getPeeksOrThrow(
+      java.lang.String key) {
+    java.util.Objects.requireNonNull(key);
+    java.util.Map<java.lang.String, java.lang.Integer> map =
+        internalGetPeeks();
+    java.lang.Integer v = map.get(key);
+    if (v == null) {
+      throw new java.lang.IllegalArgumentException();
+    }
+    return v;
+  }
+  private java.util.Map<java.lang.String, java.lang.Integer>
+  getMutablePeeksMap() {
+    return internalGetMutablePeeks();
+  }
   public static io.holdfast.simple.v1.Call parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1005,6 +1076,72 @@ public  final class Call extends
       instance.clearPoll();
       return this;
     }
+    @java.lang.Override
+    public int getPeeksCount() {
+      return instance.getPeeksMap().size();
+    }
+    @java.lang.Override
+    public boolean containsPeeks(
+        java.lang.String key) {
+      java.util.Objects.requireNonNull(key);
+      return instance.getPeeksMap().containsKey(key);
+    }
+    public Builder clearPeeks() {
+      copyOnWrite();
+      instance.getMutablePeeksMap().clear();
+      return this;
+    }
+    public Builder removePeeks(
+        java.lang.String key) {
+      java.util.Objects.requireNonNull(key);
+      copyOnWrite();
+      instance.getMutablePeeksMap().remove(key);
+      return this;
+    }
+    @java.lang.Override
+    @java.lang.Deprecated
+    public java.util.Map<java.lang.String, java.lang.Integer> getPeeks() {
+      return getPeeksMap();
+    }
+    @java.lang.Override
+    public java.util.Map<java.lang.String, java.lang.Integer> getPeeksMap() {
+      return java.util.Collections.unmodifiableMap(
+          instance.getPeeksMap());
+    }
+    @java.lang.Override
+    public int getPeeksOrDefault(
+        java.lang.String key,
+        int defaultValue) {
+      java.util.Objects.requireNonNull(key);
+      java.util.Map<java.lang.String, java.lang.Integer> map =
+          instance.getPeeksMap();
+      return map.containsKey(key) ? map.get(key) : defaultValue;
+    }
+    @java.lang.Override
+    public int getPeeksOrThrow(
+        java.lang.String key) {
+      java.util.Objects.requireNonNull(key);
+      java.util.Map<java.lang.String, java.lang.Integer> map =
+          instance.getPeeksMap();
+      if (!map.containsKey(key)) {
+        throw new java.lang.IllegalArgumentException();
+      }
+      return map.get(key);
+    }
+    public Builder putPeeks(
+        java.lang.String key,
+        int value) {
+      java.util.Objects.requireNonNull(key);
+      copyOnWrite();
+      instance.getMutablePeeksMap().put(key, value);
+      return this;
+    }
+    public Builder putAllPeeks(
+        java.util.Map<java.lang.String, java.lang.Integer> values) {
+      copyOnWrite();
+      instance.getMutablePeeksMap().putAll(values);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1040,12 +1177,14 @@ public  final class Call extends
             "leftOut_",
             io.holdfast.simple.v1.Read.class,
             "poll_",
+            "peeks_",
+            PeeksDefaultEntryHolder.defaultEntry,
           };
           java.lang.String info =
-              "\u0000\u0011\u0000\u0001\u0001\u0011\u0011\u0000\u0004\u0000\u0001\u0003\u0002\f" +
+              "\u0000\u0012\u0000\u0001\u0001\u0012\u0012\u0001\u0004\u0000\u0001\u0003\u0002\f" +
               "\u0003\u000b\u0004\u000b\u0005\u1009\u0000\u0006\u1009\u0001\u0007\u000b\b\u1009" +
               "\u0002\t+\n\u001b\u000b\u0002\f\u0002\r\u0003\u000e\u0003\u000f+\u0010\u001b\u0011" +
-              "\u1009\u0003";
+              "\u1009\u0003\u00122";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

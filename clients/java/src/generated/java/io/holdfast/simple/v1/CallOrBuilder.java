@@ -38,4 +38,17 @@ public interface CallOrBuilder extends
   int getLeftOutCount();
   boolean hasPoll();
   io.holdfast.simple.v1.Poll getPoll();
+  int getPeeksCount();
+  boolean containsPeeks(
+      java.lang.String key);
+  @java.lang.Deprecated
+  java.util.Map<java.lang.String, java.lang.Integer>
+  getPeeks();
+  java.util.Map<java.lang.String, java.lang.Integer>
+  getPeeksMap();
+  int getPeeksOrDefault(
+      java.lang.String key,
+      int defaultValue);
+  int getPeeksOrThrow(
+      java.lang.String key);
 }

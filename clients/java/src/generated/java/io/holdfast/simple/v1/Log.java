@@ -60,6 +60,18 @@ public  final class Log extends
     checkByteStringIsUtf8(value);
     text_ = value.toStringUtf8();
   }
+  public static final int TIME_MS_FIELD_NUMBER = 3;
+  private long timeMs_;
+  @java.lang.Override
+  public long getTimeMs() {
+    return timeMs_;
+  }
+  private void setTimeMs(long value) {
+    timeMs_ = value;
+  }
+  private void clearTimeMs() {
+    timeMs_ = 0L;
+  }
   public static io.holdfast.simple.v1.Log parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -199,6 +211,20 @@ public  final class Log extends
       instance.setTextBytes(value);
       return this;
     }
+    @java.lang.Override
+    public long getTimeMs() {
+      return instance.getTimeMs();
+    }
+    public Builder setTimeMs(long value) {
+      copyOnWrite();
+      instance.setTimeMs(value);
+      return this;
+    }
+    public Builder clearTimeMs() {
+      copyOnWrite();
+      instance.clearTimeMs();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -216,10 +242,11 @@ public  final class Log extends
           java.lang.Object[] objects = new java.lang.Object[] {
             "level_",
             "text_",
+            "timeMs_",
           };
           java.lang.String info =
-              "\u0000\u0002\u0000\u0000\u0001\u0002\u0002\u0000\u0000\u0000\u0001\u0208\u0002\u0208" +
-              "";
+              "\u0000\u0003\u0000\u0000\u0001\u0003\u0003\u0000\u0000\u0000\u0001\u0208\u0002\u0208" +
+              "\u0003\u0002";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -12,4 +12,5 @@ public interface LogOrBuilder extends
   java.lang.String getText();
   com.google.protobuf.ByteString
       getTextBytes();
+  long getTimeMs();
 }

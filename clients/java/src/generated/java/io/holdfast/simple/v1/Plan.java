@@ -15,6 +15,7 @@ public  final class Plan extends
     release_ = "";
     client_ = "";
     ticket_ = com.google.protobuf.ByteString.EMPTY;
+    host_ = "";
   }
   private int bitField0_;
   public static final int JOB_NAME_FIELD_NUMBER = 1;
@@ -447,6 +448,54 @@ java.lang.String defaultValue) {
   private void clearDeadLetterRows() {
     deadLetterRows_ = null;
     bitField0_ = (bitField0_ & ~0x00000004);
+  }
+  public static final int HOST_FIELD_NUMBER = 14;
+  private java.lang.String host_;
+  @java.lang.Override
+  public java.lang.String getHost() {
+    return host_;
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getHostBytes() {
+    return com.google.protobuf.ByteString.copyFromUtf8(host_);
+  }
+  private void setHost(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    host_ = value;
+  }
+  private void clearHost() {
+    host_ = getDefaultInstance().getHost();
+  }
+  private void setHostBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    host_ = value.toStringUtf8();
+  }
+  public static final int PID_FIELD_NUMBER = 15;
+  private int pid_;
+  @java.lang.Override
+  public int getPid() {
+    return pid_;
+  }
+  private void setPid(int value) {
+    pid_ = value;
+  }
+  private void clearPid() {
+    pid_ = 0;
+  }
+  public static final int REPORTS_FIELD_NUMBER = 16;
+  private boolean reports_;
+  @java.lang.Override
+  public boolean getReports() {
+    return reports_;
+  }
+  private void setReports(boolean value) {
+    reports_ = value;
+  }
+  private void clearReports() {
+    reports_ = false;
   }
   public static io.holdfast.simple.v1.Plan parseFrom(
       java.nio.ByteBuffer data)
@@ -975,6 +1024,60 @@ java.lang.String defaultValue) {
       instance.clearDeadLetterRows();
       return this;
     }
+    @java.lang.Override
+    public java.lang.String getHost() {
+      return instance.getHost();
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getHostBytes() {
+      return instance.getHostBytes();
+    }
+    public Builder setHost(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.setHost(value);
+      return this;
+    }
+    public Builder clearHost() {
+      copyOnWrite();
+      instance.clearHost();
+      return this;
+    }
+    public Builder setHostBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.setHostBytes(value);
+      return this;
+    }
+    @java.lang.Override
+    public int getPid() {
+      return instance.getPid();
+    }
+    public Builder setPid(int value) {
+      copyOnWrite();
+      instance.setPid(value);
+      return this;
+    }
+    public Builder clearPid() {
+      copyOnWrite();
+      instance.clearPid();
+      return this;
+    }
+    @java.lang.Override
+    public boolean getReports() {
+      return instance.getReports();
+    }
+    public Builder setReports(boolean value) {
+      copyOnWrite();
+      instance.setReports(value);
+      return this;
+    }
+    public Builder clearReports() {
+      copyOnWrite();
+      instance.clearReports();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1007,11 +1110,14 @@ java.lang.String defaultValue) {
             "attach_",
             "submitted_",
             "deadLetterRows_",
+            "host_",
+            "pid_",
+            "reports_",
           };
           java.lang.String info =
-              "\u0000\r\u0000\u0001\u0001\r\r\u0002\u0001\u0000\u0001\u0208\u0002\u001b\u00032\u0004" +
-              "2\u0005\u0208\u0006\u0208\u0007\u0208\b\n\t\u000b\n\u1009\u0000\u000b\u0007\f\u1009" +
-              "\u0001\r\u1009\u0002";
+              "\u0000\u0010\u0000\u0001\u0001\u0010\u0010\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
+              "\u00032\u00042\u0005\u0208\u0006\u0208\u0007\u0208\b\n\t\u000b\n\u1009\u0000\u000b" +
+              "\u0007\f\u1009\u0001\r\u1009\u0002\u000e\u0208\u000f\u000b\u0010\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -61,4 +61,9 @@ java.lang.String defaultValue);
   io.holdfast.simple.v1.SubmittedJob getSubmitted();
   boolean hasDeadLetterRows();
   io.holdfast.simple.v1.ConnectorSink getDeadLetterRows();
+  java.lang.String getHost();
+  com.google.protobuf.ByteString
+      getHostBytes();
+  int getPid();
+  boolean getReports();
 }

@@ -18,6 +18,7 @@ public  final class RunRequest extends
     ANSWER(2),
     HEARTBEAT(3),
     STOP(4),
+    REPORT(5),
     MESSAGE_NOT_SET(0);
     private final int value;
     private MessageCase(int value) {
@@ -33,6 +34,7 @@ public  final class RunRequest extends
         case 2: return ANSWER;
         case 3: return HEARTBEAT;
         case 4: return STOP;
+        case 5: return REPORT;
         case 0: return MESSAGE_NOT_SET;
         default: return null;
       }
@@ -183,6 +185,40 @@ public  final class RunRequest extends
   }
   private void clearStop() {
     if (messageCase_ == 4) {
+      messageCase_ = 0;
+      message_ = null;
+    }
+  }
+  public static final int REPORT_FIELD_NUMBER = 5;
+  @java.lang.Override
+  public boolean hasReport() {
+    return messageCase_ == 5;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Report getReport() {
+    if (messageCase_ == 5) {
+       return (io.holdfast.simple.v1.Report) message_;
+    }
+    return io.holdfast.simple.v1.Report.getDefaultInstance();
+  }
+  private void setReport(io.holdfast.simple.v1.Report value) {
+    java.util.Objects.requireNonNull(value);
+    message_ = value;
+    messageCase_ = 5;
+  }
+  private void mergeReport(io.holdfast.simple.v1.Report value) {
+    java.util.Objects.requireNonNull(value);
+    if (messageCase_ == 5 &&
+        message_ != io.holdfast.simple.v1.Report.getDefaultInstance()) {
+      message_ = io.holdfast.simple.v1.Report.newBuilder((io.holdfast.simple.v1.Report) message_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      message_ = value;
+    }
+    messageCase_ = 5;
+  }
+  private void clearReport() {
+    if (messageCase_ == 5) {
       messageCase_ = 0;
       message_ = null;
     }
@@ -400,6 +436,35 @@ public  final class RunRequest extends
       instance.clearStop();
       return this;
     }
+    @java.lang.Override
+    public boolean hasReport() {
+      return instance.hasReport();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Report getReport() {
+      return instance.getReport();
+    }
+    public Builder setReport(io.holdfast.simple.v1.Report value) {
+      copyOnWrite();
+      instance.setReport(value);
+      return this;
+    }
+    public Builder setReport(
+        io.holdfast.simple.v1.Report.Builder builderForValue) {
+      copyOnWrite();
+      instance.setReport(builderForValue.build());
+      return this;
+    }
+    public Builder mergeReport(io.holdfast.simple.v1.Report value) {
+      copyOnWrite();
+      instance.mergeReport(value);
+      return this;
+    }
+    public Builder clearReport() {
+      copyOnWrite();
+      instance.clearReport();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -421,10 +486,11 @@ public  final class RunRequest extends
             io.holdfast.simple.v1.Answer.class,
             io.holdfast.simple.v1.Heartbeat.class,
             io.holdfast.simple.v1.Stop.class,
+            io.holdfast.simple.v1.Report.class,
           };
           java.lang.String info =
-              "\u0000\u0004\u0001\u0000\u0001\u0004\u0004\u0000\u0000\u0000\u0001<\u0000\u0002<" +
-              "\u0000\u0003<\u0000\u0004<\u0000";
+              "\u0000\u0005\u0001\u0000\u0001\u0005\u0005\u0000\u0000\u0000\u0001<\u0000\u0002<" +
+              "\u0000\u0003<\u0000\u0004<\u0000\u0005<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -14,5 +14,7 @@ public interface RunRequestOrBuilder extends
   io.holdfast.simple.v1.Heartbeat getHeartbeat();
   boolean hasStop();
   io.holdfast.simple.v1.Stop getStop();
+  boolean hasReport();
+  io.holdfast.simple.v1.Report getReport();
   public io.holdfast.simple.v1.RunRequest.MessageCase getMessageCase();
 }

@@ -19,6 +19,7 @@ public  final class RunResponse extends
     LOG(3),
     END(4),
     FOUND(5),
+    REPORT_WANTED(6),
     MESSAGE_NOT_SET(0);
     private final int value;
     private MessageCase(int value) {
@@ -35,6 +36,7 @@ public  final class RunResponse extends
         case 3: return LOG;
         case 4: return END;
         case 5: return FOUND;
+        case 6: return REPORT_WANTED;
         case 0: return MESSAGE_NOT_SET;
         default: return null;
       }
@@ -219,6 +221,40 @@ public  final class RunResponse extends
   }
   private void clearFound() {
     if (messageCase_ == 5) {
+      messageCase_ = 0;
+      message_ = null;
+    }
+  }
+  public static final int REPORT_WANTED_FIELD_NUMBER = 6;
+  @java.lang.Override
+  public boolean hasReportWanted() {
+    return messageCase_ == 6;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.ReportWanted getReportWanted() {
+    if (messageCase_ == 6) {
+       return (io.holdfast.simple.v1.ReportWanted) message_;
+    }
+    return io.holdfast.simple.v1.ReportWanted.getDefaultInstance();
+  }
+  private void setReportWanted(io.holdfast.simple.v1.ReportWanted value) {
+    java.util.Objects.requireNonNull(value);
+    message_ = value;
+    messageCase_ = 6;
+  }
+  private void mergeReportWanted(io.holdfast.simple.v1.ReportWanted value) {
+    java.util.Objects.requireNonNull(value);
+    if (messageCase_ == 6 &&
+        message_ != io.holdfast.simple.v1.ReportWanted.getDefaultInstance()) {
+      message_ = io.holdfast.simple.v1.ReportWanted.newBuilder((io.holdfast.simple.v1.ReportWanted) message_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      message_ = value;
+    }
+    messageCase_ = 6;
+  }
+  private void clearReportWanted() {
+    if (messageCase_ == 6) {
       messageCase_ = 0;
       message_ = null;
     }
@@ -465,6 +501,35 @@ public  final class RunResponse extends
       instance.clearFound();
       return this;
     }
+    @java.lang.Override
+    public boolean hasReportWanted() {
+      return instance.hasReportWanted();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.ReportWanted getReportWanted() {
+      return instance.getReportWanted();
+    }
+    public Builder setReportWanted(io.holdfast.simple.v1.ReportWanted value) {
+      copyOnWrite();
+      instance.setReportWanted(value);
+      return this;
+    }
+    public Builder setReportWanted(
+        io.holdfast.simple.v1.ReportWanted.Builder builderForValue) {
+      copyOnWrite();
+      instance.setReportWanted(builderForValue.build());
+      return this;
+    }
+    public Builder mergeReportWanted(io.holdfast.simple.v1.ReportWanted value) {
+      copyOnWrite();
+      instance.mergeReportWanted(value);
+      return this;
+    }
+    public Builder clearReportWanted() {
+      copyOnWrite();
+      instance.clearReportWanted();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -487,10 +552,11 @@ public  final class RunResponse extends
             io.holdfast.simple.v1.Log.class,
             io.holdfast.simple.v1.End.class,
             io.holdfast.simple.v1.Found.class,
+            io.holdfast.simple.v1.ReportWanted.class,
           };
           java.lang.String info =
-              "\u0000\u0005\u0001\u0000\u0001\u0005\u0005\u0000\u0000\u0000\u0001<\u0000\u0002<" +
-              "\u0000\u0003<\u0000\u0004<\u0000\u0005<\u0000";
+              "\u0000\u0006\u0001\u0000\u0001\u0006\u0006\u0000\u0000\u0000\u0001<\u0000\u0002<" +
+              "\u0000\u0003<\u0000\u0004<\u0000\u0005<\u0000\u0006<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

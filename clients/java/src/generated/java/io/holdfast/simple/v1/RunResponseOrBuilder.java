@@ -16,5 +16,7 @@ public interface RunResponseOrBuilder extends
   io.holdfast.simple.v1.End getEnd();
   boolean hasFound();
   io.holdfast.simple.v1.Found getFound();
+  boolean hasReportWanted();
+  io.holdfast.simple.v1.ReportWanted getReportWanted();
   public io.holdfast.simple.v1.RunResponse.MessageCase getMessageCase();
 }
