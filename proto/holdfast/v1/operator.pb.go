@@ -1044,7 +1044,9 @@ type Welcome struct {
 	// Client addresses of all members but agents, the leader's not marked: any will do.
 	Addresses []string `protobuf:"bytes,8,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	// With Hello.accepts_divided: a list or map may outgrow limits.value_bytes, which bounds each of its entries then.
-	Divides       bool `protobuf:"varint,20,opt,name=divides,proto3" json:"divides,omitempty"`
+	Divides bool `protobuf:"varint,20,opt,name=divides,proto3" json:"divides,omitempty"`
+	// The host knows section 18 of the protocol.
+	TakesReports  bool `protobuf:"varint,80,opt,name=takes_reports,json=takesReports,proto3" json:"takes_reports,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1138,6 +1140,13 @@ func (x *Welcome) GetAddresses() []string {
 func (x *Welcome) GetDivides() bool {
 	if x != nil {
 		return x.Divides
+	}
+	return false
+}
+
+func (x *Welcome) GetTakesReports() bool {
+	if x != nil {
+		return x.TakesReports
 	}
 	return false
 }
@@ -5287,7 +5296,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocessB\r\n" +
 	"\v_task_slots\")\n" +
 	"\rResumeAttempt\x12\x18\n" +
-	"\aattempt\x18\x01 \x01(\x04R\aattempt\"\xce\x02\n" +
+	"\aattempt\x18\x01 \x01(\x04R\aattempt\"\xf3\x02\n" +
 	"\aWelcome\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x1d\n" +
@@ -5299,7 +5308,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x12session_timeout_ms\x18\x06 \x01(\rR\x10sessionTimeoutMs\x12+\n" +
 	"\x06limits\x18\a \x01(\v2\x13.holdfast.v1.LimitsR\x06limits\x12\x1c\n" +
 	"\taddresses\x18\b \x03(\tR\taddresses\x12\x18\n" +
-	"\adivides\x18\x14 \x01(\bR\adivides\"\xaa\x02\n" +
+	"\adivides\x18\x14 \x01(\bR\adivides\x12#\n" +
+	"\rtakes_reports\x18P \x01(\bR\ftakesReports\"\xaa\x02\n" +
 	"\x0eDiscoverSplits\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12'\n" +
 	"\x0fresolve_offsets\x18\x02 \x01(\bR\x0eresolveOffsets\x12(\n" +

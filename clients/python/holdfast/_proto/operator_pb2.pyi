@@ -162,7 +162,7 @@ class ResumeAttempt(_message.Message):
     def __init__(self, attempt: _Optional[int] = ...) -> None: ...
 
 class Welcome(_message.Message):
-    __slots__ = ("session_id", "cluster_id", "node_id", "server_version", "heartbeat_interval_ms", "session_timeout_ms", "limits", "addresses", "divides")
+    __slots__ = ("session_id", "cluster_id", "node_id", "server_version", "heartbeat_interval_ms", "session_timeout_ms", "limits", "addresses", "divides", "takes_reports")
     SESSION_ID_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
@@ -172,6 +172,7 @@ class Welcome(_message.Message):
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     ADDRESSES_FIELD_NUMBER: _ClassVar[int]
     DIVIDES_FIELD_NUMBER: _ClassVar[int]
+    TAKES_REPORTS_FIELD_NUMBER: _ClassVar[int]
     session_id: str
     cluster_id: str
     node_id: str
@@ -181,7 +182,8 @@ class Welcome(_message.Message):
     limits: _cluster_pb2.Limits
     addresses: _containers.RepeatedScalarFieldContainer[str]
     divides: bool
-    def __init__(self, session_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., node_id: _Optional[str] = ..., server_version: _Optional[str] = ..., heartbeat_interval_ms: _Optional[int] = ..., session_timeout_ms: _Optional[int] = ..., limits: _Optional[_Union[_cluster_pb2.Limits, _Mapping]] = ..., addresses: _Optional[_Iterable[str]] = ..., divides: _Optional[bool] = ...) -> None: ...
+    takes_reports: bool
+    def __init__(self, session_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., node_id: _Optional[str] = ..., server_version: _Optional[str] = ..., heartbeat_interval_ms: _Optional[int] = ..., session_timeout_ms: _Optional[int] = ..., limits: _Optional[_Union[_cluster_pb2.Limits, _Mapping]] = ..., addresses: _Optional[_Iterable[str]] = ..., divides: _Optional[bool] = ..., takes_reports: _Optional[bool] = ...) -> None: ...
 
 class DiscoverSplits(_message.Message):
     __slots__ = ("operator_uid", "resolve_offsets", "known", "request_id", "new_at_first_offset", "sought", "without_group")
