@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -19,6 +20,11 @@ func (m *Machine) Summaries() []*holdfastv1.JobSummary {
 		}
 	}
 	return out
+}
+
+// RecordsNamed returns the records of all jobs with a name, in the order of their creation. They must not be changed.
+func (m *Machine) RecordsNamed(name string) []*internalv1.Job {
+	return slices.DeleteFunc(slices.Clone(m.jobs), func(j jobState) bool { return j.Spec.Name != name })
 }
 
 func summary(j jobState) *holdfastv1.JobSummary {
@@ -54,6 +60,7 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j), Totals: CurrentTotals(j, nil),
 	}
 	d.Sinks, d.Generations, d.Locked, d.Owner = m.describeSinks(j), m.describeGenerations(j), j.Locked, j.Owner
+	d.KeyTypes = m.KeyTypesOf(id)
 	for _, o := range j.Overrides {
 		d.ParallelismOverrides = append(d.ParallelismOverrides, proto.CloneOf(o))
 	}

@@ -24,6 +24,8 @@ type StateSource struct {
 type QueriedState struct {
 	// Declared is the job's descriptor. It differs from the source's while a new version has no checkpoint of its own.
 	Declared *holdfastv1.StateDescriptor
+	// Operator owns the state.
+	Operator *holdfastv1.Operator
 	// KeyType is "" if it is unknown.
 	KeyType string
 	Source  StateSource
@@ -49,7 +51,7 @@ func (m *Machine) QueryState(job, uid, name string, live bool) (q QueriedState, 
 	case !ok:
 		return q, noSuchState(j, uid, name)
 	}
-	q.Declared, q.KeyType = v.Descriptor, cmp.Or(DeclaredKeyType(o), m.seenKeyType(j, uid))
+	q.Operator, q.Declared, q.KeyType = o, v.Descriptor, cmp.Or(DeclaredKeyType(o), m.seenKeyType(j, uid))
 	if live {
 		q.Source.StateView = v
 		return q, m.checkLive(j, v)

@@ -45,6 +45,11 @@ func (p *peerService) RemoveAgent(ctx context.Context, r *internalv1.RemoveAgent
 	return &internalv1.RemoveAgentResponse{}, p.s.admin.RemoveAgent(ctx, r.NodeId)
 }
 
+// CopyHistory implements internalv1.PeerServiceServer.
+func (p *peerService) CopyHistory(_ context.Context, r *internalv1.CopyHistoryRequest) (*internalv1.CopyHistoryResponse, error) {
+	return p.s.history.Copy(r), nil
+}
+
 // ReadState implements internalv1.PeerServiceServer.
 func (p *peerService) ReadState(ctx context.Context, r *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	return p.s.states.Read(ctx, r)

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backup"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
+	"github.com/holdfast-io/holdfast/stateserver/history"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
@@ -137,6 +138,7 @@ type Server struct {
 	admin    *admin.Services
 	access   *access.Guard
 	backups  *backup.Schedule
+	history  history.Store
 
 	metrics  *metrics
 	progress progress
@@ -205,7 +207,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
-		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, Logger: cfg.Logger,
+		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger,
 	})
 	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
 	s.operators = stream.New(s.node, s.sessions, stream.Config{
@@ -253,6 +255,8 @@ func (s *Server) Serve(clients ...net.Listener) {
 		s.node.Go(func() { s.keepJoined(joining) })
 	} else {
 		s.node.Go(func() { s.watchMembership(s.ctx) })
+		s.node.Go(func() { s.history.Record(s.ctx, s.node, s.lead) })
+		s.node.Go(func() { s.history.Follow(s.ctx, s.node) })
 	}
 	s.node.Go(func() { s.admin.ForgetStrangers(s.ctx) })
 	s.node.Go(func() { s.states.Sweep(s.ctx) })

@@ -39,6 +39,7 @@ const (
 // role for the job that made it, which the handler finds out (Require).
 var methods = map[string]method{
 	holdfastv1.JobService_List_FullMethodName:               {role: Look},
+	holdfastv1.JobService_ReadHistory_FullMethodName:        {role: Look},
 	holdfastv1.JobService_Describe_FullMethodName:           {role: Look},
 	holdfastv1.JobService_Watch_FullMethodName:              {role: Look},
 	holdfastv1.JobService_GetOperation_FullMethodName:       {role: Look},

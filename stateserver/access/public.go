@@ -29,6 +29,7 @@ var publicFields = map[protoreflect.Name]string{
 
 	// A job that runs. The problem of a sink names a record by its number; checkpoints_held quotes that problem.
 	"JobSummary":          "job_id name submission_id checkpoints_held release",
+	"JobEvent":            "text",
 	"JobDescription":      "waits_for owner",
 	"Usage":               "subject",
 	"ParallelismOverride": "operator_uid",

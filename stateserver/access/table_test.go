@@ -47,6 +47,7 @@ func requests(r *rig, id string) map[string]func() []proto.Message {
 		"JobService.Attach":             &holdfastv1.AttachRequest{Job: job},
 		"JobService.List":               &holdfastv1.ListRequest{},
 		"JobService.Describe":           &holdfastv1.DescribeRequest{Job: id},
+		"JobService.ReadHistory":        &holdfastv1.ReadHistoryRequest{Job: job},
 		"JobService.Watch":              &holdfastv1.WatchRequest{Job: job},
 		"JobService.Cancel":             &holdfastv1.CancelRequest{Job: id, RequestId: flaw},
 		"JobService.Resume":             &holdfastv1.ResumeRequest{Job: job, RequestId: flaw},

@@ -245,6 +245,7 @@ func (j *jobService) List(context.Context, *holdfastv1.ListRequest) (*holdfastv1
 		out.Jobs = m.Summaries()
 		for _, s := range out.Jobs {
 			j.s.cfg.DescribeFlow(m, &holdfastv1.JobDescription{Summary: s})
+			j.s.cfg.History.Summarize(s, j.s.node.Now())
 		}
 	})
 	return out, nil

@@ -12,6 +12,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/history"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/output"
@@ -41,6 +42,8 @@ type Config struct {
 	ShortOf func(m *coordinator.Machine, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
 	// DescribeFlow adds the flow through its subtasks to the description of a job, where this node leads.
 	DescribeFlow func(m *coordinator.Machine, d *holdfastv1.JobDescription)
+	// History has the last hour of each job.
+	History *history.Store
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
 	// KeepState is how long the state of a job can be had that was ended, or has failed.

@@ -41,6 +41,7 @@ const deadlineReserve = 100 * time.Millisecond
 // The value bounds one question to one leader.
 var leaderMethods = map[string]time.Duration{
 	holdfastv1.JobService_List_FullMethodName:               tryTimeout,
+	holdfastv1.JobService_ReadHistory_FullMethodName:        tryTimeout,
 	holdfastv1.JobService_Describe_FullMethodName:           tryTimeout,
 	holdfastv1.JobService_Attach_FullMethodName:             tryTimeout,
 	holdfastv1.JobService_ListCheckpoints_FullMethodName:    tryTimeout,

@@ -31,6 +31,7 @@ var anyNode = map[string]string{
 	holdfastv1.JobService_Seek_FullMethodName:               "it is decided in the log",
 	holdfastv1.JobService_ReportProcessExit_FullMethodName:  "it is decided in the log",
 	holdfastv1.JobService_DisposeSavepoint_FullMethodName:   "it is about files that every node reaches",
+	holdfastv1.StateService_Query_FullMethodName:            "it waits until the node has applied what is committed",
 	holdfastv1.StateService_DescribeSnapshot_FullMethodName: "it is about files that every node reaches",
 	holdfastv1.StateService_VerifySnapshot_FullMethodName:   "it is about files that every node reaches",
 	holdfastv1.ClusterService_Describe_FullMethodName:       "it is about the node that is asked",

@@ -22,6 +22,159 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type CopyHistoryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only frames after this time are wanted.
+	AfterMs       int64 `protobuf:"varint,1,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyHistoryRequest) Reset() {
+	*x = CopyHistoryRequest{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyHistoryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyHistoryRequest) ProtoMessage() {}
+
+func (x *CopyHistoryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyHistoryRequest.ProtoReflect.Descriptor instead.
+func (*CopyHistoryRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *CopyHistoryRequest) GetAfterMs() int64 {
+	if x != nil {
+		return x.AfterMs
+	}
+	return 0
+}
+
+type CopyHistoryResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Oldest first.
+	Frames []*HistoryFrame `protobuf:"bytes,1,rep,name=frames,proto3" json:"frames,omitempty"`
+	// Further frames follow the last one.
+	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyHistoryResponse) Reset() {
+	*x = CopyHistoryResponse{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyHistoryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyHistoryResponse) ProtoMessage() {}
+
+func (x *CopyHistoryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyHistoryResponse.ProtoReflect.Descriptor instead.
+func (*CopyHistoryResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *CopyHistoryResponse) GetFrames() []*HistoryFrame {
+	if x != nil {
+		return x.Frames
+	}
+	return nil
+}
+
+func (x *CopyHistoryResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+// HistoryFrame has the samples that the leader took at one time.
+type HistoryFrame struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// By the name of the job, without their times.
+	Jobs          map[string]*v1.JobSample `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryFrame) Reset() {
+	*x = HistoryFrame{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryFrame) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryFrame) ProtoMessage() {}
+
+func (x *HistoryFrame) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryFrame.ProtoReflect.Descriptor instead.
+func (*HistoryFrame) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *HistoryFrame) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *HistoryFrame) GetJobs() map[string]*v1.JobSample {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
 // JoinRequest is what an agent says of itself that wants to be a member.
 type JoinRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -35,7 +188,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[0]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +200,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[0]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +213,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{0}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *JoinRequest) GetNodeId() string {
@@ -92,7 +245,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[1]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -104,7 +257,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[1]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -117,7 +270,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 type AddAgentRequest struct {
@@ -129,7 +282,7 @@ type AddAgentRequest struct {
 
 func (x *AddAgentRequest) Reset() {
 	*x = AddAgentRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[2]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -141,7 +294,7 @@ func (x *AddAgentRequest) String() string {
 func (*AddAgentRequest) ProtoMessage() {}
 
 func (x *AddAgentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[2]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -154,7 +307,7 @@ func (x *AddAgentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAgentRequest.ProtoReflect.Descriptor instead.
 func (*AddAgentRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AddAgentRequest) GetAgent() *JoinRequest {
@@ -172,7 +325,7 @@ type AddAgentResponse struct {
 
 func (x *AddAgentResponse) Reset() {
 	*x = AddAgentResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[3]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -184,7 +337,7 @@ func (x *AddAgentResponse) String() string {
 func (*AddAgentResponse) ProtoMessage() {}
 
 func (x *AddAgentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[3]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -197,7 +350,7 @@ func (x *AddAgentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAgentResponse.ProtoReflect.Descriptor instead.
 func (*AddAgentResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 type RemoveAgentRequest struct {
@@ -209,7 +362,7 @@ type RemoveAgentRequest struct {
 
 func (x *RemoveAgentRequest) Reset() {
 	*x = RemoveAgentRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[4]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -221,7 +374,7 @@ func (x *RemoveAgentRequest) String() string {
 func (*RemoveAgentRequest) ProtoMessage() {}
 
 func (x *RemoveAgentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[4]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -234,7 +387,7 @@ func (x *RemoveAgentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAgentRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAgentRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RemoveAgentRequest) GetNodeId() string {
@@ -252,7 +405,7 @@ type RemoveAgentResponse struct {
 
 func (x *RemoveAgentResponse) Reset() {
 	*x = RemoveAgentResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[5]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -264,7 +417,7 @@ func (x *RemoveAgentResponse) String() string {
 func (*RemoveAgentResponse) ProtoMessage() {}
 
 func (x *RemoveAgentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[5]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -277,7 +430,7 @@ func (x *RemoveAgentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAgentResponse.ProtoReflect.Descriptor instead.
 func (*RemoveAgentResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 // ExchangeFrame is one step of what a subtask sends to another one.
@@ -304,7 +457,7 @@ type ExchangeFrame struct {
 
 func (x *ExchangeFrame) Reset() {
 	*x = ExchangeFrame{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[6]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -316,7 +469,7 @@ func (x *ExchangeFrame) String() string {
 func (*ExchangeFrame) ProtoMessage() {}
 
 func (x *ExchangeFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[6]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -329,7 +482,7 @@ func (x *ExchangeFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeFrame.ProtoReflect.Descriptor instead.
 func (*ExchangeFrame) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ExchangeFrame) GetEpoch() uint64 {
@@ -466,7 +619,7 @@ type ExchangeWatermark struct {
 
 func (x *ExchangeWatermark) Reset() {
 	*x = ExchangeWatermark{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[7]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -478,7 +631,7 @@ func (x *ExchangeWatermark) String() string {
 func (*ExchangeWatermark) ProtoMessage() {}
 
 func (x *ExchangeWatermark) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[7]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -491,7 +644,7 @@ func (x *ExchangeWatermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeWatermark.ProtoReflect.Descriptor instead.
 func (*ExchangeWatermark) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ExchangeWatermark) GetTimeMs() int64 {
@@ -539,7 +692,7 @@ type ExchangeRecords struct {
 
 func (x *ExchangeRecords) Reset() {
 	*x = ExchangeRecords{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[8]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -551,7 +704,7 @@ func (x *ExchangeRecords) String() string {
 func (*ExchangeRecords) ProtoMessage() {}
 
 func (x *ExchangeRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[8]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -564,7 +717,7 @@ func (x *ExchangeRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeRecords.ProtoReflect.Descriptor instead.
 func (*ExchangeRecords) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ExchangeRecords) GetEdgeId() uint32 {
@@ -594,7 +747,7 @@ type ExchangeAnswer struct {
 
 func (x *ExchangeAnswer) Reset() {
 	*x = ExchangeAnswer{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[9]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -606,7 +759,7 @@ func (x *ExchangeAnswer) String() string {
 func (*ExchangeAnswer) ProtoMessage() {}
 
 func (x *ExchangeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[9]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -619,7 +772,7 @@ func (x *ExchangeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeAnswer.ProtoReflect.Descriptor instead.
 func (*ExchangeAnswer) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ExchangeAnswer) GetEpoch() uint64 {
@@ -662,7 +815,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[10]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +827,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[10]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +840,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProposeRequest) GetId() uint64 {
@@ -717,7 +870,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[11]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +882,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[11]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -742,7 +895,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProposeResponse) GetId() uint64 {
@@ -802,7 +955,7 @@ type ReportStreamsRequest struct {
 
 func (x *ReportStreamsRequest) Reset() {
 	*x = ReportStreamsRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[12]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -814,7 +967,7 @@ func (x *ReportStreamsRequest) String() string {
 func (*ReportStreamsRequest) ProtoMessage() {}
 
 func (x *ReportStreamsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[12]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -827,7 +980,7 @@ func (x *ReportStreamsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportStreamsRequest.ProtoReflect.Descriptor instead.
 func (*ReportStreamsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReportStreamsRequest) GetNodeId() string {
@@ -914,7 +1067,7 @@ type RecordInHand struct {
 
 func (x *RecordInHand) Reset() {
 	*x = RecordInHand{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[13]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -926,7 +1079,7 @@ func (x *RecordInHand) String() string {
 func (*RecordInHand) ProtoMessage() {}
 
 func (x *RecordInHand) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[13]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -939,7 +1092,7 @@ func (x *RecordInHand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordInHand.ProtoReflect.Descriptor instead.
 func (*RecordInHand) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RecordInHand) GetSessionId() string {
@@ -1012,7 +1165,7 @@ type OperatorStream struct {
 
 func (x *OperatorStream) Reset() {
 	*x = OperatorStream{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[14]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1024,7 +1177,7 @@ func (x *OperatorStream) String() string {
 func (*OperatorStream) ProtoMessage() {}
 
 func (x *OperatorStream) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[14]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1037,7 +1190,7 @@ func (x *OperatorStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStream.ProtoReflect.Descriptor instead.
 func (*OperatorStream) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *OperatorStream) GetSessionId() string {
@@ -1193,7 +1346,7 @@ type StreamTransfer struct {
 
 func (x *StreamTransfer) Reset() {
 	*x = StreamTransfer{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1205,7 +1358,7 @@ func (x *StreamTransfer) String() string {
 func (*StreamTransfer) ProtoMessage() {}
 
 func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1371,7 @@ func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamTransfer.ProtoReflect.Descriptor instead.
 func (*StreamTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StreamTransfer) GetFencingToken() uint64 {
@@ -1254,7 +1407,7 @@ type StreamAlignment struct {
 
 func (x *StreamAlignment) Reset() {
 	*x = StreamAlignment{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1419,7 @@ func (x *StreamAlignment) String() string {
 func (*StreamAlignment) ProtoMessage() {}
 
 func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1432,7 @@ func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAlignment.ProtoReflect.Descriptor instead.
 func (*StreamAlignment) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StreamAlignment) GetGroup() string {
@@ -1308,7 +1461,7 @@ type SlowestSource struct {
 
 func (x *SlowestSource) Reset() {
 	*x = SlowestSource{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1473,7 @@ func (x *SlowestSource) String() string {
 func (*SlowestSource) ProtoMessage() {}
 
 func (x *SlowestSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1486,7 @@ func (x *SlowestSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlowestSource.ProtoReflect.Descriptor instead.
 func (*SlowestSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SlowestSource) GetSessionId() string {
@@ -1362,7 +1515,7 @@ type StreamFlow struct {
 
 func (x *StreamFlow) Reset() {
 	*x = StreamFlow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1374,7 +1527,7 @@ func (x *StreamFlow) String() string {
 func (*StreamFlow) ProtoMessage() {}
 
 func (x *StreamFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1387,7 +1540,7 @@ func (x *StreamFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFlow.ProtoReflect.Descriptor instead.
 func (*StreamFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StreamFlow) GetSubtaskId() uint64 {
@@ -1428,7 +1581,7 @@ type ReportStreamsResponse struct {
 
 func (x *ReportStreamsResponse) Reset() {
 	*x = ReportStreamsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1593,7 @@ func (x *ReportStreamsResponse) String() string {
 func (*ReportStreamsResponse) ProtoMessage() {}
 
 func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1606,7 @@ func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ReportStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReportStreamsResponse) GetAppliedIndex() uint64 {
@@ -1495,7 +1648,7 @@ type StreamAgent struct {
 
 func (x *StreamAgent) Reset() {
 	*x = StreamAgent{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1507,7 +1660,7 @@ func (x *StreamAgent) String() string {
 func (*StreamAgent) ProtoMessage() {}
 
 func (x *StreamAgent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1520,7 +1673,7 @@ func (x *StreamAgent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAgent.ProtoReflect.Descriptor instead.
 func (*StreamAgent) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StreamAgent) GetSessionId() string {
@@ -1548,7 +1701,7 @@ type StreamMove struct {
 
 func (x *StreamMove) Reset() {
 	*x = StreamMove{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1560,7 +1713,7 @@ func (x *StreamMove) String() string {
 func (*StreamMove) ProtoMessage() {}
 
 func (x *StreamMove) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1573,7 +1726,7 @@ func (x *StreamMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamMove.ProtoReflect.Descriptor instead.
 func (*StreamMove) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StreamMove) GetSessionId() string {
@@ -1599,7 +1752,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1611,7 +1764,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1624,7 +1777,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1644,7 +1797,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1656,7 +1809,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1669,7 +1822,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StateHashResponse) GetHash() string {
@@ -1696,7 +1849,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1861,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1874,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReadIndexRequest) GetNodeId() string {
@@ -1742,7 +1895,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +1907,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +1920,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -1809,7 +1962,7 @@ type ReadStateRequest struct {
 
 func (x *ReadStateRequest) Reset() {
 	*x = ReadStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1974,7 @@ func (x *ReadStateRequest) String() string {
 func (*ReadStateRequest) ProtoMessage() {}
 
 func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +1987,7 @@ func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateRequest.ProtoReflect.Descriptor instead.
 func (*ReadStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReadStateRequest) GetSubtaskId() uint64 {
@@ -1920,7 +2073,7 @@ type StatePage struct {
 
 func (x *StatePage) Reset() {
 	*x = StatePage{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2085,7 @@ func (x *StatePage) String() string {
 func (*StatePage) ProtoMessage() {}
 
 func (x *StatePage) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2098,7 @@ func (x *StatePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePage.ProtoReflect.Descriptor instead.
 func (*StatePage) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StatePage) GetKeyGroup() uint32 {
@@ -1992,7 +2145,7 @@ type ReadStateResponse struct {
 
 func (x *ReadStateResponse) Reset() {
 	*x = ReadStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2157,7 @@ func (x *ReadStateResponse) String() string {
 func (*ReadStateResponse) ProtoMessage() {}
 
 func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2170,7 @@ func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateResponse.ProtoReflect.Descriptor instead.
 func (*ReadStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReadStateResponse) GetRows() []*StateRow {
@@ -2067,7 +2220,7 @@ type StateRow struct {
 
 func (x *StateRow) Reset() {
 	*x = StateRow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2079,7 +2232,7 @@ func (x *StateRow) String() string {
 func (*StateRow) ProtoMessage() {}
 
 func (x *StateRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2092,7 +2245,7 @@ func (x *StateRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRow.ProtoReflect.Descriptor instead.
 func (*StateRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StateRow) GetKeyGroup() uint32 {
@@ -2134,7 +2287,7 @@ type CheckDirectoryRequest struct {
 
 func (x *CheckDirectoryRequest) Reset() {
 	*x = CheckDirectoryRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2299,7 @@ func (x *CheckDirectoryRequest) String() string {
 func (*CheckDirectoryRequest) ProtoMessage() {}
 
 func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2312,7 @@ func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryRequest.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CheckDirectoryRequest) GetUrl() string {
@@ -2190,7 +2343,7 @@ type CheckDirectoryResponse struct {
 
 func (x *CheckDirectoryResponse) Reset() {
 	*x = CheckDirectoryResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2355,7 @@ func (x *CheckDirectoryResponse) String() string {
 func (*CheckDirectoryResponse) ProtoMessage() {}
 
 func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2368,7 @@ func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryResponse.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CheckDirectoryResponse) GetProblem() string {
@@ -2250,7 +2403,7 @@ type FindOffsetsRequest struct {
 
 func (x *FindOffsetsRequest) Reset() {
 	*x = FindOffsetsRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2262,7 +2415,7 @@ func (x *FindOffsetsRequest) String() string {
 func (*FindOffsetsRequest) ProtoMessage() {}
 
 func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2275,7 +2428,7 @@ func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*FindOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FindOffsetsRequest) GetJobId() string {
@@ -2311,7 +2464,7 @@ type FindOffsetsResponse struct {
 
 func (x *FindOffsetsResponse) Reset() {
 	*x = FindOffsetsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2323,7 +2476,7 @@ func (x *FindOffsetsResponse) String() string {
 func (*FindOffsetsResponse) ProtoMessage() {}
 
 func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2336,7 +2489,7 @@ func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*FindOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FindOffsetsResponse) GetAbsent() bool {
@@ -2370,7 +2523,7 @@ type InspectRequest struct {
 
 func (x *InspectRequest) Reset() {
 	*x = InspectRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2535,7 @@ func (x *InspectRequest) String() string {
 func (*InspectRequest) ProtoMessage() {}
 
 func (x *InspectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2548,7 @@ func (x *InspectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
 func (*InspectRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *InspectRequest) GetJobId() string {
@@ -2484,7 +2637,7 @@ type InspectResponse struct {
 
 func (x *InspectResponse) Reset() {
 	*x = InspectResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2649,7 @@ func (x *InspectResponse) String() string {
 func (*InspectResponse) ProtoMessage() {}
 
 func (x *InspectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2662,7 @@ func (x *InspectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
 func (*InspectResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *InspectResponse) GetMetrics() []*v1.JobMetric {
@@ -2566,7 +2719,7 @@ type MemoryWarning struct {
 
 func (x *MemoryWarning) Reset() {
 	*x = MemoryWarning{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2731,7 @@ func (x *MemoryWarning) String() string {
 func (*MemoryWarning) ProtoMessage() {}
 
 func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +2744,7 @@ func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryWarning.ProtoReflect.Descriptor instead.
 func (*MemoryWarning) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *MemoryWarning) GetJobId() string {
@@ -2628,7 +2781,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +2793,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +2806,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ReadFileRequest) GetSha256() []byte {
@@ -2687,7 +2840,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2852,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2865,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -2738,7 +2891,7 @@ type WriteKeyedStateRequest struct {
 
 func (x *WriteKeyedStateRequest) Reset() {
 	*x = WriteKeyedStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +2903,7 @@ func (x *WriteKeyedStateRequest) String() string {
 func (*WriteKeyedStateRequest) ProtoMessage() {}
 
 func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +2916,7 @@ func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateRequest.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *WriteKeyedStateRequest) GetJobId() string {
@@ -2812,7 +2965,7 @@ type WriteKeyedStateResponse struct {
 
 func (x *WriteKeyedStateResponse) Reset() {
 	*x = WriteKeyedStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2824,7 +2977,7 @@ func (x *WriteKeyedStateResponse) String() string {
 func (*WriteKeyedStateResponse) ProtoMessage() {}
 
 func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +2990,7 @@ func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateResponse.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *WriteKeyedStateResponse) GetSnapshots() map[string]*v1.StateSnapshot {
@@ -2851,7 +3004,18 @@ var File_holdfast_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/probe.proto\"]\n" +
+	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/probe.proto\"/\n" +
+	"\x12CopyHistoryRequest\x12\x19\n" +
+	"\bafter_ms\x18\x01 \x01(\x03R\aafterMs\"e\n" +
+	"\x13CopyHistoryResponse\x12:\n" +
+	"\x06frames\x18\x01 \x03(\v2\".holdfast.internal.v1.HistoryFrameR\x06frames\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xba\x01\n" +
+	"\fHistoryFrame\x12\x17\n" +
+	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12@\n" +
+	"\x04jobs\x18\x02 \x03(\v2,.holdfast.internal.v1.HistoryFrame.JobsEntryR\x04jobs\x1aO\n" +
+	"\tJobsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.holdfast.v1.JobSampleR\x05value:\x028\x01\"]\n" +
 	"\vJoinRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -3072,8 +3236,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\tsnapshots\x18\x01 \x03(\v2<.holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntryR\tsnapshots\x1aX\n" +
 	"\x0eSnapshotsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
-	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x012\xcc\n" +
-	"\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x012\xb0\v\n" +
 	"\vPeerService\x12Z\n" +
 	"\aPropose\x12$.holdfast.internal.v1.ProposeRequest\x1a%.holdfast.internal.v1.ProposeResponse(\x010\x01\x12h\n" +
 	"\rReportStreams\x12*.holdfast.internal.v1.ReportStreamsRequest\x1a+.holdfast.internal.v1.ReportStreamsResponse\x12\\\n" +
@@ -3088,7 +3251,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\bExchange\x12#.holdfast.internal.v1.ExchangeFrame\x1a$.holdfast.internal.v1.ExchangeAnswer(\x010\x01\x12M\n" +
 	"\x04Join\x12!.holdfast.internal.v1.JoinRequest\x1a\".holdfast.internal.v1.JoinResponse\x12Y\n" +
 	"\bAddAgent\x12%.holdfast.internal.v1.AddAgentRequest\x1a&.holdfast.internal.v1.AddAgentResponse\x12b\n" +
-	"\vRemoveAgent\x12(.holdfast.internal.v1.RemoveAgentRequest\x1a).holdfast.internal.v1.RemoveAgentResponseBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
+	"\vRemoveAgent\x12(.holdfast.internal.v1.RemoveAgentRequest\x1a).holdfast.internal.v1.RemoveAgentResponse\x12b\n" +
+	"\vCopyHistory\x12(.holdfast.internal.v1.CopyHistoryRequest\x1a).holdfast.internal.v1.CopyHistoryResponseBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
 
 var (
 	file_holdfast_internal_v1_peer_proto_rawDescOnce sync.Once
@@ -3102,128 +3266,138 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
-	(*JoinRequest)(nil),             // 0: holdfast.internal.v1.JoinRequest
-	(*JoinResponse)(nil),            // 1: holdfast.internal.v1.JoinResponse
-	(*AddAgentRequest)(nil),         // 2: holdfast.internal.v1.AddAgentRequest
-	(*AddAgentResponse)(nil),        // 3: holdfast.internal.v1.AddAgentResponse
-	(*RemoveAgentRequest)(nil),      // 4: holdfast.internal.v1.RemoveAgentRequest
-	(*RemoveAgentResponse)(nil),     // 5: holdfast.internal.v1.RemoveAgentResponse
-	(*ExchangeFrame)(nil),           // 6: holdfast.internal.v1.ExchangeFrame
-	(*ExchangeWatermark)(nil),       // 7: holdfast.internal.v1.ExchangeWatermark
-	(*ExchangeRecords)(nil),         // 8: holdfast.internal.v1.ExchangeRecords
-	(*ExchangeAnswer)(nil),          // 9: holdfast.internal.v1.ExchangeAnswer
-	(*ProposeRequest)(nil),          // 10: holdfast.internal.v1.ProposeRequest
-	(*ProposeResponse)(nil),         // 11: holdfast.internal.v1.ProposeResponse
-	(*ReportStreamsRequest)(nil),    // 12: holdfast.internal.v1.ReportStreamsRequest
-	(*RecordInHand)(nil),            // 13: holdfast.internal.v1.RecordInHand
-	(*OperatorStream)(nil),          // 14: holdfast.internal.v1.OperatorStream
-	(*StreamTransfer)(nil),          // 15: holdfast.internal.v1.StreamTransfer
-	(*StreamAlignment)(nil),         // 16: holdfast.internal.v1.StreamAlignment
-	(*SlowestSource)(nil),           // 17: holdfast.internal.v1.SlowestSource
-	(*StreamFlow)(nil),              // 18: holdfast.internal.v1.StreamFlow
-	(*ReportStreamsResponse)(nil),   // 19: holdfast.internal.v1.ReportStreamsResponse
-	(*StreamAgent)(nil),             // 20: holdfast.internal.v1.StreamAgent
-	(*StreamMove)(nil),              // 21: holdfast.internal.v1.StreamMove
-	(*StateHashRequest)(nil),        // 22: holdfast.internal.v1.StateHashRequest
-	(*StateHashResponse)(nil),       // 23: holdfast.internal.v1.StateHashResponse
-	(*ReadIndexRequest)(nil),        // 24: holdfast.internal.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),       // 25: holdfast.internal.v1.ReadIndexResponse
-	(*ReadStateRequest)(nil),        // 26: holdfast.internal.v1.ReadStateRequest
-	(*StatePage)(nil),               // 27: holdfast.internal.v1.StatePage
-	(*ReadStateResponse)(nil),       // 28: holdfast.internal.v1.ReadStateResponse
-	(*StateRow)(nil),                // 29: holdfast.internal.v1.StateRow
-	(*CheckDirectoryRequest)(nil),   // 30: holdfast.internal.v1.CheckDirectoryRequest
-	(*CheckDirectoryResponse)(nil),  // 31: holdfast.internal.v1.CheckDirectoryResponse
-	(*FindOffsetsRequest)(nil),      // 32: holdfast.internal.v1.FindOffsetsRequest
-	(*FindOffsetsResponse)(nil),     // 33: holdfast.internal.v1.FindOffsetsResponse
-	(*InspectRequest)(nil),          // 34: holdfast.internal.v1.InspectRequest
-	(*InspectResponse)(nil),         // 35: holdfast.internal.v1.InspectResponse
-	(*MemoryWarning)(nil),           // 36: holdfast.internal.v1.MemoryWarning
-	(*ReadFileRequest)(nil),         // 37: holdfast.internal.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),        // 38: holdfast.internal.v1.ReadFileResponse
-	(*WriteKeyedStateRequest)(nil),  // 39: holdfast.internal.v1.WriteKeyedStateRequest
-	(*WriteKeyedStateResponse)(nil), // 40: holdfast.internal.v1.WriteKeyedStateResponse
-	nil,                             // 41: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	(*v1.OutputBatch)(nil),          // 42: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),           // 43: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),                // 44: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),          // 45: holdfast.v1.RecordPlace
-	(*v1.Process)(nil),              // 46: holdfast.v1.Process
-	(*v1.StateTransfer)(nil),        // 47: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),          // 48: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),           // 49: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),          // 50: holdfast.v1.SplitsFound
-	(*v1.Peek)(nil),                 // 51: holdfast.v1.Peek
-	(*v1.JobMetric)(nil),            // 52: holdfast.v1.JobMetric
-	(*v1.LogLine)(nil),              // 53: holdfast.v1.LogLine
-	(*v1.RecordSample)(nil),         // 54: holdfast.v1.RecordSample
-	(*v1.StateSnapshot)(nil),        // 55: holdfast.v1.StateSnapshot
+	(*CopyHistoryRequest)(nil),      // 0: holdfast.internal.v1.CopyHistoryRequest
+	(*CopyHistoryResponse)(nil),     // 1: holdfast.internal.v1.CopyHistoryResponse
+	(*HistoryFrame)(nil),            // 2: holdfast.internal.v1.HistoryFrame
+	(*JoinRequest)(nil),             // 3: holdfast.internal.v1.JoinRequest
+	(*JoinResponse)(nil),            // 4: holdfast.internal.v1.JoinResponse
+	(*AddAgentRequest)(nil),         // 5: holdfast.internal.v1.AddAgentRequest
+	(*AddAgentResponse)(nil),        // 6: holdfast.internal.v1.AddAgentResponse
+	(*RemoveAgentRequest)(nil),      // 7: holdfast.internal.v1.RemoveAgentRequest
+	(*RemoveAgentResponse)(nil),     // 8: holdfast.internal.v1.RemoveAgentResponse
+	(*ExchangeFrame)(nil),           // 9: holdfast.internal.v1.ExchangeFrame
+	(*ExchangeWatermark)(nil),       // 10: holdfast.internal.v1.ExchangeWatermark
+	(*ExchangeRecords)(nil),         // 11: holdfast.internal.v1.ExchangeRecords
+	(*ExchangeAnswer)(nil),          // 12: holdfast.internal.v1.ExchangeAnswer
+	(*ProposeRequest)(nil),          // 13: holdfast.internal.v1.ProposeRequest
+	(*ProposeResponse)(nil),         // 14: holdfast.internal.v1.ProposeResponse
+	(*ReportStreamsRequest)(nil),    // 15: holdfast.internal.v1.ReportStreamsRequest
+	(*RecordInHand)(nil),            // 16: holdfast.internal.v1.RecordInHand
+	(*OperatorStream)(nil),          // 17: holdfast.internal.v1.OperatorStream
+	(*StreamTransfer)(nil),          // 18: holdfast.internal.v1.StreamTransfer
+	(*StreamAlignment)(nil),         // 19: holdfast.internal.v1.StreamAlignment
+	(*SlowestSource)(nil),           // 20: holdfast.internal.v1.SlowestSource
+	(*StreamFlow)(nil),              // 21: holdfast.internal.v1.StreamFlow
+	(*ReportStreamsResponse)(nil),   // 22: holdfast.internal.v1.ReportStreamsResponse
+	(*StreamAgent)(nil),             // 23: holdfast.internal.v1.StreamAgent
+	(*StreamMove)(nil),              // 24: holdfast.internal.v1.StreamMove
+	(*StateHashRequest)(nil),        // 25: holdfast.internal.v1.StateHashRequest
+	(*StateHashResponse)(nil),       // 26: holdfast.internal.v1.StateHashResponse
+	(*ReadIndexRequest)(nil),        // 27: holdfast.internal.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),       // 28: holdfast.internal.v1.ReadIndexResponse
+	(*ReadStateRequest)(nil),        // 29: holdfast.internal.v1.ReadStateRequest
+	(*StatePage)(nil),               // 30: holdfast.internal.v1.StatePage
+	(*ReadStateResponse)(nil),       // 31: holdfast.internal.v1.ReadStateResponse
+	(*StateRow)(nil),                // 32: holdfast.internal.v1.StateRow
+	(*CheckDirectoryRequest)(nil),   // 33: holdfast.internal.v1.CheckDirectoryRequest
+	(*CheckDirectoryResponse)(nil),  // 34: holdfast.internal.v1.CheckDirectoryResponse
+	(*FindOffsetsRequest)(nil),      // 35: holdfast.internal.v1.FindOffsetsRequest
+	(*FindOffsetsResponse)(nil),     // 36: holdfast.internal.v1.FindOffsetsResponse
+	(*InspectRequest)(nil),          // 37: holdfast.internal.v1.InspectRequest
+	(*InspectResponse)(nil),         // 38: holdfast.internal.v1.InspectResponse
+	(*MemoryWarning)(nil),           // 39: holdfast.internal.v1.MemoryWarning
+	(*ReadFileRequest)(nil),         // 40: holdfast.internal.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),        // 41: holdfast.internal.v1.ReadFileResponse
+	(*WriteKeyedStateRequest)(nil),  // 42: holdfast.internal.v1.WriteKeyedStateRequest
+	(*WriteKeyedStateResponse)(nil), // 43: holdfast.internal.v1.WriteKeyedStateResponse
+	nil,                             // 44: holdfast.internal.v1.HistoryFrame.JobsEntry
+	nil,                             // 45: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	(*v1.OutputBatch)(nil),          // 46: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),           // 47: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),                // 48: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),          // 49: holdfast.v1.RecordPlace
+	(*v1.Process)(nil),              // 50: holdfast.v1.Process
+	(*v1.StateTransfer)(nil),        // 51: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),          // 52: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),           // 53: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),          // 54: holdfast.v1.SplitsFound
+	(*v1.Peek)(nil),                 // 55: holdfast.v1.Peek
+	(*v1.JobMetric)(nil),            // 56: holdfast.v1.JobMetric
+	(*v1.LogLine)(nil),              // 57: holdfast.v1.LogLine
+	(*v1.RecordSample)(nil),         // 58: holdfast.v1.RecordSample
+	(*v1.JobSample)(nil),            // 59: holdfast.v1.JobSample
+	(*v1.StateSnapshot)(nil),        // 60: holdfast.v1.StateSnapshot
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
-	0,  // 0: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
-	8,  // 1: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
-	7,  // 2: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	42, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	43, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	44, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
-	14, // 6: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
-	13, // 7: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	36, // 8: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
-	45, // 9: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
-	18, // 10: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
-	16, // 11: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
-	15, // 12: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	46, // 13: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
-	47, // 14: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	48, // 15: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	21, // 16: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	17, // 17: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
-	20, // 18: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	27, // 19: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	29, // 20: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	49, // 21: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	50, // 22: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	51, // 23: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
-	52, // 24: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
-	53, // 25: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
-	54, // 26: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
-	41, // 27: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	55, // 28: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
-	10, // 29: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	12, // 30: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	22, // 31: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	24, // 32: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	26, // 33: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	37, // 34: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
-	39, // 35: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
-	30, // 36: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	32, // 37: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	34, // 38: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
-	6,  // 39: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	0,  // 40: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	2,  // 41: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	4,  // 42: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	11, // 43: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	19, // 44: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	23, // 45: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	25, // 46: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	28, // 47: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	38, // 48: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
-	40, // 49: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
-	31, // 50: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	33, // 51: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	35, // 52: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
-	9,  // 53: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	1,  // 54: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	3,  // 55: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	5,  // 56: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	43, // [43:57] is the sub-list for method output_type
-	29, // [29:43] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	2,  // 0: holdfast.internal.v1.CopyHistoryResponse.frames:type_name -> holdfast.internal.v1.HistoryFrame
+	44, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
+	3,  // 2: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
+	11, // 3: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
+	10, // 4: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
+	46, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	47, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	48, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	17, // 8: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
+	16, // 9: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
+	39, // 10: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
+	49, // 11: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	21, // 12: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
+	19, // 13: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
+	18, // 14: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
+	50, // 15: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
+	51, // 16: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	52, // 17: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	24, // 18: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	20, // 19: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	23, // 20: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	30, // 21: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	32, // 22: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	53, // 23: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	54, // 24: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	55, // 25: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
+	56, // 26: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
+	57, // 27: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
+	58, // 28: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
+	45, // 29: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	59, // 30: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
+	60, // 31: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
+	13, // 32: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	15, // 33: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	25, // 34: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	27, // 35: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	29, // 36: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	40, // 37: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
+	42, // 38: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
+	33, // 39: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	35, // 40: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	37, // 41: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
+	9,  // 42: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	3,  // 43: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	5,  // 44: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	7,  // 45: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	0,  // 46: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
+	14, // 47: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	22, // 48: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	26, // 49: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	28, // 50: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	31, // 51: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	41, // 52: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
+	43, // 53: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
+	34, // 54: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	36, // 55: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	38, // 56: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
+	12, // 57: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	4,  // 58: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	6,  // 59: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	8,  // 60: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	1,  // 61: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
+	47, // [47:62] is the sub-list for method output_type
+	32, // [32:47] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -3232,20 +3406,20 @@ func file_holdfast_internal_v1_peer_proto_init() {
 		return
 	}
 	file_holdfast_internal_v1_command_proto_init()
-	file_holdfast_internal_v1_peer_proto_msgTypes[6].OneofWrappers = []any{
+	file_holdfast_internal_v1_peer_proto_msgTypes[9].OneofWrappers = []any{
 		(*ExchangeFrame_Records)(nil),
 		(*ExchangeFrame_Barrier)(nil),
 		(*ExchangeFrame_End)(nil),
 		(*ExchangeFrame_Finished)(nil),
 		(*ExchangeFrame_Watermark)(nil),
 	}
-	file_holdfast_internal_v1_peer_proto_msgTypes[7].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[16].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[26].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[28].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[34].OneofWrappers = []any{
+	file_holdfast_internal_v1_peer_proto_msgTypes[10].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[17].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[19].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[29].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[30].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[31].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[37].OneofWrappers = []any{
 		(*InspectRequest_Metrics)(nil),
 		(*InspectRequest_LogLines)(nil),
 		(*InspectRequest_Peek)(nil),
@@ -3256,7 +3430,7 @@ func file_holdfast_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   42,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

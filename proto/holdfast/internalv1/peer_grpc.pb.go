@@ -33,6 +33,7 @@ const (
 	PeerService_Join_FullMethodName            = "/holdfast.internal.v1.PeerService/Join"
 	PeerService_AddAgent_FullMethodName        = "/holdfast.internal.v1.PeerService/AddAgent"
 	PeerService_RemoveAgent_FullMethodName     = "/holdfast.internal.v1.PeerService/RemoveAgent"
+	PeerService_CopyHistory_FullMethodName     = "/holdfast.internal.v1.PeerService/CopyHistory"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -75,6 +76,8 @@ type PeerServiceClient interface {
 	AddAgent(ctx context.Context, in *AddAgentRequest, opts ...grpc.CallOption) (*AddAgentResponse, error)
 	// RemoveAgent takes an agent out that is about to end. Only the leader answers. Safe to repeat.
 	RemoveAgent(ctx context.Context, in *RemoveAgentRequest, opts ...grpc.CallOption) (*RemoveAgentResponse, error)
+	// CopyHistory returns the samples of jobs that a voter has (stateserver/history/DESIGN.md).
+	CopyHistory(ctx context.Context, in *CopyHistoryRequest, opts ...grpc.CallOption) (*CopyHistoryResponse, error)
 }
 
 type peerServiceClient struct {
@@ -240,6 +243,16 @@ func (c *peerServiceClient) RemoveAgent(ctx context.Context, in *RemoveAgentRequ
 	return out, nil
 }
 
+func (c *peerServiceClient) CopyHistory(ctx context.Context, in *CopyHistoryRequest, opts ...grpc.CallOption) (*CopyHistoryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CopyHistoryResponse)
+	err := c.cc.Invoke(ctx, PeerService_CopyHistory_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServiceServer is the server API for PeerService service.
 // All implementations must embed UnimplementedPeerServiceServer
 // for forward compatibility.
@@ -280,6 +293,8 @@ type PeerServiceServer interface {
 	AddAgent(context.Context, *AddAgentRequest) (*AddAgentResponse, error)
 	// RemoveAgent takes an agent out that is about to end. Only the leader answers. Safe to repeat.
 	RemoveAgent(context.Context, *RemoveAgentRequest) (*RemoveAgentResponse, error)
+	// CopyHistory returns the samples of jobs that a voter has (stateserver/history/DESIGN.md).
+	CopyHistory(context.Context, *CopyHistoryRequest) (*CopyHistoryResponse, error)
 	mustEmbedUnimplementedPeerServiceServer()
 }
 
@@ -331,6 +346,9 @@ func (UnimplementedPeerServiceServer) AddAgent(context.Context, *AddAgentRequest
 }
 func (UnimplementedPeerServiceServer) RemoveAgent(context.Context, *RemoveAgentRequest) (*RemoveAgentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveAgent not implemented")
+}
+func (UnimplementedPeerServiceServer) CopyHistory(context.Context, *CopyHistoryRequest) (*CopyHistoryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CopyHistory not implemented")
 }
 func (UnimplementedPeerServiceServer) mustEmbedUnimplementedPeerServiceServer() {}
 func (UnimplementedPeerServiceServer) testEmbeddedByValue()                     {}
@@ -576,6 +594,24 @@ func _PeerService_RemoveAgent_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_CopyHistory_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CopyHistoryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).CopyHistory(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_CopyHistory_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).CopyHistory(ctx, req.(*CopyHistoryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // PeerService_ServiceDesc is the grpc.ServiceDesc for PeerService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -626,6 +662,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveAgent",
 			Handler:    _PeerService_RemoveAgent_Handler,
+		},
+		{
+			MethodName: "CopyHistory",
+			Handler:    _PeerService_CopyHistory_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

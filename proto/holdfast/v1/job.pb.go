@@ -867,6 +867,66 @@ func (ClaimMode) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
+type JobEventKind int32
+
+const (
+	JobEventKind_JOB_EVENT_KIND_UNSPECIFIED JobEventKind = 0
+	// A generation started, or did not take over.
+	JobEventKind_JOB_EVENT_KIND_RELEASE JobEventKind = 1
+	JobEventKind_JOB_EVENT_KIND_RESCALE JobEventKind = 2
+	JobEventKind_JOB_EVENT_KIND_FAILURE JobEventKind = 3
+	JobEventKind_JOB_EVENT_KIND_RESTART JobEventKind = 4
+	// The job was suspended or resumed, or has ended.
+	JobEventKind_JOB_EVENT_KIND_STATUS JobEventKind = 5
+)
+
+// Enum value maps for JobEventKind.
+var (
+	JobEventKind_name = map[int32]string{
+		0: "JOB_EVENT_KIND_UNSPECIFIED",
+		1: "JOB_EVENT_KIND_RELEASE",
+		2: "JOB_EVENT_KIND_RESCALE",
+		3: "JOB_EVENT_KIND_FAILURE",
+		4: "JOB_EVENT_KIND_RESTART",
+		5: "JOB_EVENT_KIND_STATUS",
+	}
+	JobEventKind_value = map[string]int32{
+		"JOB_EVENT_KIND_UNSPECIFIED": 0,
+		"JOB_EVENT_KIND_RELEASE":     1,
+		"JOB_EVENT_KIND_RESCALE":     2,
+		"JOB_EVENT_KIND_FAILURE":     3,
+		"JOB_EVENT_KIND_RESTART":     4,
+		"JOB_EVENT_KIND_STATUS":      5,
+	}
+)
+
+func (x JobEventKind) Enum() *JobEventKind {
+	p := new(JobEventKind)
+	*p = x
+	return p
+}
+
+func (x JobEventKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (JobEventKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_v1_job_proto_enumTypes[15].Descriptor()
+}
+
+func (JobEventKind) Type() protoreflect.EnumType {
+	return &file_holdfast_v1_job_proto_enumTypes[15]
+}
+
+func (x JobEventKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use JobEventKind.Descriptor instead.
+func (JobEventKind) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+}
+
 type GenerationStatus int32
 
 const (
@@ -912,11 +972,11 @@ func (x GenerationStatus) String() string {
 }
 
 func (GenerationStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[15].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[16].Descriptor()
 }
 
 func (GenerationStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[15]
+	return &file_holdfast_v1_job_proto_enumTypes[16]
 }
 
 func (x GenerationStatus) Number() protoreflect.EnumNumber {
@@ -925,7 +985,7 @@ func (x GenerationStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GenerationStatus.Descriptor instead.
 func (GenerationStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 // ExceptionClass says what kind of end an attempt had. All but LOST count
@@ -973,11 +1033,11 @@ func (x ExceptionClass) String() string {
 }
 
 func (ExceptionClass) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[16].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[17].Descriptor()
 }
 
 func (ExceptionClass) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[16]
+	return &file_holdfast_v1_job_proto_enumTypes[17]
 }
 
 func (x ExceptionClass) Number() protoreflect.EnumNumber {
@@ -986,7 +1046,7 @@ func (x ExceptionClass) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ExceptionClass.Descriptor instead.
 func (ExceptionClass) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 type OperationStatus int32
@@ -1025,11 +1085,11 @@ func (x OperationStatus) String() string {
 }
 
 func (OperationStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[17].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[18].Descriptor()
 }
 
 func (OperationStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[17]
+	return &file_holdfast_v1_job_proto_enumTypes[18]
 }
 
 func (x OperationStatus) Number() protoreflect.EnumNumber {
@@ -1038,7 +1098,7 @@ func (x OperationStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OperationStatus.Descriptor instead.
 func (OperationStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 type CheckpointStatus int32
@@ -1077,11 +1137,11 @@ func (x CheckpointStatus) String() string {
 }
 
 func (CheckpointStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[18].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[19].Descriptor()
 }
 
 func (CheckpointStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[18]
+	return &file_holdfast_v1_job_proto_enumTypes[19]
 }
 
 func (x CheckpointStatus) Number() protoreflect.EnumNumber {
@@ -1090,7 +1150,7 @@ func (x CheckpointStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointStatus.Descriptor instead.
 func (CheckpointStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 type CheckpointTrigger int32
@@ -1134,11 +1194,11 @@ func (x CheckpointTrigger) String() string {
 }
 
 func (CheckpointTrigger) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[19].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[20].Descriptor()
 }
 
 func (CheckpointTrigger) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[19]
+	return &file_holdfast_v1_job_proto_enumTypes[20]
 }
 
 func (x CheckpointTrigger) Number() protoreflect.EnumNumber {
@@ -1147,7 +1207,7 @@ func (x CheckpointTrigger) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointTrigger.Descriptor instead.
 func (CheckpointTrigger) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 type CheckpointKind int32
@@ -1185,11 +1245,11 @@ func (x CheckpointKind) String() string {
 }
 
 func (CheckpointKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[20].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[21].Descriptor()
 }
 
 func (CheckpointKind) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[20]
+	return &file_holdfast_v1_job_proto_enumTypes[21]
 }
 
 func (x CheckpointKind) Number() protoreflect.EnumNumber {
@@ -1198,7 +1258,7 @@ func (x CheckpointKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointKind.Descriptor instead.
 func (CheckpointKind) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 // BarrierThen says what a client does after the cut.
@@ -1242,11 +1302,11 @@ func (x BarrierThen) String() string {
 }
 
 func (BarrierThen) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[21].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[22].Descriptor()
 }
 
 func (BarrierThen) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[21]
+	return &file_holdfast_v1_job_proto_enumTypes[22]
 }
 
 func (x BarrierThen) Number() protoreflect.EnumNumber {
@@ -1255,7 +1315,7 @@ func (x BarrierThen) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use BarrierThen.Descriptor instead.
 func (BarrierThen) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 // JobSpec is what a program asks for. Two programs with an equal JobSpec are
@@ -4031,11 +4091,14 @@ type JobSummary struct {
 	Generation uint32 `protobuf:"varint,12,opt,name=generation,proto3" json:"generation,omitempty"`
 	Release    string `protobuf:"bytes,13,opt,name=release,proto3" json:"release,omitempty"`
 	// Records that the job has dropped or set aside in all its generations: the sums of these fields of OperatorTotals.
-	Late          uint64 `protobuf:"varint,14,opt,name=late,proto3" json:"late,omitempty"`
-	Skipped       uint64 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`
-	DeadLettered  uint64 `protobuf:"varint,16,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Late         uint64 `protobuf:"varint,14,opt,name=late,proto3" json:"late,omitempty"`
+	Skipped      uint64 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	DeadLettered uint64 `protobuf:"varint,16,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
+	// Only in List: these fields of the newest JobSample.
+	RecordsPerSecond *float64 `protobuf:"fixed64,90,opt,name=records_per_second,json=recordsPerSecond,proto3,oneof" json:"records_per_second,omitempty"`
+	Lag              *int64   `protobuf:"varint,91,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobSummary) Reset() {
@@ -4180,6 +4243,315 @@ func (x *JobSummary) GetDeadLettered() uint64 {
 	return 0
 }
 
+func (x *JobSummary) GetRecordsPerSecond() float64 {
+	if x != nil && x.RecordsPerSecond != nil {
+		return *x.RecordsPerSecond
+	}
+	return 0
+}
+
+func (x *JobSummary) GetLag() int64 {
+	if x != nil && x.Lag != nil {
+		return *x.Lag
+	}
+	return 0
+}
+
+type ReadHistoryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A job id or a job name.
+	Job           string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadHistoryRequest) Reset() {
+	*x = ReadHistoryRequest{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadHistoryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadHistoryRequest) ProtoMessage() {}
+
+func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
+func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ReadHistoryRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+// ReadHistoryResponse also covers earlier generations, and earlier jobs of the same name. Both lists are oldest first.
+type ReadHistoryResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// There are none for the time in which the cluster had no leader.
+	Samples []*JobSample `protobuf:"bytes,1,rep,name=samples,proto3" json:"samples,omitempty"`
+	// The usual time between two samples.
+	StepMs uint32 `protobuf:"varint,2,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
+	// The newest 32 of each kind.
+	Events        []*JobEvent `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadHistoryResponse) Reset() {
+	*x = ReadHistoryResponse{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadHistoryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadHistoryResponse) ProtoMessage() {}
+
+func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
+func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ReadHistoryResponse) GetSamples() []*JobSample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+func (x *ReadHistoryResponse) GetStepMs() uint32 {
+	if x != nil {
+		return x.StepMs
+	}
+	return 0
+}
+
+func (x *ReadHistoryResponse) GetEvents() []*JobEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+// JobSample has the figures of a job at one time. A figure is absent if no subtask reported it.
+type JobSample struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Status JobStatus              `protobuf:"varint,2,opt,name=status,proto3,enum=holdfast.v1.JobStatus" json:"status,omitempty"`
+	// As in JobSummary.
+	Restarts uint64 `protobuf:"varint,3,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	// The sum of the late, skipped and dead-lettered records so far.
+	Dropped uint64 `protobuf:"varint,4,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	// Read by the sources.
+	RecordsPerSecond *float64 `protobuf:"fixed64,5,opt,name=records_per_second,json=recordsPerSecond,proto3,oneof" json:"records_per_second,omitempty"`
+	// Unread records at the newest checkpoint.
+	Lag *int64 `protobuf:"varint,6,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
+	// How far the lowest watermark of the last operators is behind the clock.
+	EventTimeLagMs *int64 `protobuf:"varint,7,opt,name=event_time_lag_ms,json=eventTimeLagMs,proto3,oneof" json:"event_time_lag_ms,omitempty"`
+	// The highest among the subtasks.
+	BusyMsPerSecond          *uint32 `protobuf:"varint,8,opt,name=busy_ms_per_second,json=busyMsPerSecond,proto3,oneof" json:"busy_ms_per_second,omitempty"`
+	BackpressuredMsPerSecond *uint32 `protobuf:"varint,9,opt,name=backpressured_ms_per_second,json=backpressuredMsPerSecond,proto3,oneof" json:"backpressured_ms_per_second,omitempty"`
+	unknownFields            protoimpl.UnknownFields
+	sizeCache                protoimpl.SizeCache
+}
+
+func (x *JobSample) Reset() {
+	*x = JobSample{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobSample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobSample) ProtoMessage() {}
+
+func (x *JobSample) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
+func (*JobSample) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *JobSample) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *JobSample) GetStatus() JobStatus {
+	if x != nil {
+		return x.Status
+	}
+	return JobStatus_JOB_STATUS_UNSPECIFIED
+}
+
+func (x *JobSample) GetRestarts() uint64 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
+func (x *JobSample) GetDropped() uint64 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
+func (x *JobSample) GetRecordsPerSecond() float64 {
+	if x != nil && x.RecordsPerSecond != nil {
+		return *x.RecordsPerSecond
+	}
+	return 0
+}
+
+func (x *JobSample) GetLag() int64 {
+	if x != nil && x.Lag != nil {
+		return *x.Lag
+	}
+	return 0
+}
+
+func (x *JobSample) GetEventTimeLagMs() int64 {
+	if x != nil && x.EventTimeLagMs != nil {
+		return *x.EventTimeLagMs
+	}
+	return 0
+}
+
+func (x *JobSample) GetBusyMsPerSecond() uint32 {
+	if x != nil && x.BusyMsPerSecond != nil {
+		return *x.BusyMsPerSecond
+	}
+	return 0
+}
+
+func (x *JobSample) GetBackpressuredMsPerSecond() uint32 {
+	if x != nil && x.BackpressuredMsPerSecond != nil {
+		return *x.BackpressuredMsPerSecond
+	}
+	return 0
+}
+
+// JobEvent is an entry of a job's timeline.
+type JobEvent struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Kind   JobEventKind           `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.v1.JobEventKind" json:"kind,omitempty"`
+	// For people. It quotes no record.
+	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// Of a FAILURE, without its stack.
+	Exception     *ExceptionRecord `protobuf:"bytes,4,opt,name=exception,proto3" json:"exception,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobEvent) Reset() {
+	*x = JobEvent{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobEvent) ProtoMessage() {}
+
+func (x *JobEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
+func (*JobEvent) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *JobEvent) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *JobEvent) GetKind() JobEventKind {
+	if x != nil {
+		return x.Kind
+	}
+	return JobEventKind_JOB_EVENT_KIND_UNSPECIFIED
+}
+
+func (x *JobEvent) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *JobEvent) GetException() *ExceptionRecord {
+	if x != nil {
+		return x.Exception
+	}
+	return nil
+}
+
 type DescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A job id or a job name.
@@ -4190,7 +4562,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4574,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4587,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -4234,7 +4606,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4246,7 +4618,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4259,7 +4631,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -4294,6 +4666,8 @@ type JobDescription struct {
 	ParallelismOverrides []*ParallelismOverride `protobuf:"bytes,30,rep,name=parallelism_overrides,json=parallelismOverrides,proto3" json:"parallelism_overrides,omitempty"`
 	// In the order of the specification, followed by operators of earlier generations that dropped records.
 	Totals []*OperatorTotals `protobuf:"bytes,31,rep,name=totals,proto3" json:"totals,omitempty"`
+	// The types that the keys of operators had at the newest checkpoint, also where the program declares none.
+	KeyTypes []*KeyType `protobuf:"bytes,90,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	// The user who submitted the first generation, and whose quota the job counts against. Empty: nobody had signed in.
 	Owner string `protobuf:"bytes,40,opt,name=owner,proto3" json:"owner,omitempty"`
 	// What the job, its owner and the cluster use of their quotas, and the nodes whose memory is nearly full mostly because of this job.
@@ -4306,7 +4680,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4318,7 +4692,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4331,7 +4705,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -4425,6 +4799,13 @@ func (x *JobDescription) GetTotals() []*OperatorTotals {
 	return nil
 }
 
+func (x *JobDescription) GetKeyTypes() []*KeyType {
+	if x != nil {
+		return x.KeyTypes
+	}
+	return nil
+}
+
 func (x *JobDescription) GetOwner() string {
 	if x != nil {
 		return x.Owner
@@ -4461,7 +4842,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4473,7 +4854,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4486,7 +4867,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -4543,7 +4924,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4936,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4949,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -4696,7 +5077,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4708,7 +5089,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4721,7 +5102,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -4890,7 +5271,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4902,7 +5283,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4915,7 +5296,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -5062,7 +5443,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5074,7 +5455,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5087,7 +5468,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -5161,7 +5542,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5173,7 +5554,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5186,7 +5567,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -5307,7 +5688,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5319,7 +5700,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5332,7 +5713,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -5364,7 +5745,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5376,7 +5757,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5389,7 +5770,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *StateSize) GetName() string {
@@ -5447,7 +5828,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5459,7 +5840,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5472,7 +5853,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -5553,7 +5934,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5565,7 +5946,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5578,7 +5959,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -5640,7 +6021,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +6033,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +6046,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Position) GetTopic() string {
@@ -5738,7 +6119,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5750,7 +6131,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5763,7 +6144,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -5798,7 +6179,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5810,7 +6191,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5823,7 +6204,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -5854,7 +6235,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5866,7 +6247,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5879,7 +6260,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -5912,7 +6293,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5924,7 +6305,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5937,7 +6318,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -5958,7 +6339,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5970,7 +6351,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5983,7 +6364,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -6010,7 +6391,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6022,7 +6403,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6035,7 +6416,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -6065,7 +6446,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6077,7 +6458,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6090,7 +6471,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -6126,7 +6507,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6138,7 +6519,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6151,7 +6532,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -6192,7 +6573,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6204,7 +6585,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6217,7 +6598,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -6267,7 +6648,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6279,7 +6660,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6292,7 +6673,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -6326,7 +6707,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6338,7 +6719,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6351,7 +6732,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -6370,7 +6751,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6382,7 +6763,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6395,7 +6776,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -6414,7 +6795,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6426,7 +6807,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6439,7 +6820,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -6462,7 +6843,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6474,7 +6855,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6487,7 +6868,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -6527,7 +6908,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6539,7 +6920,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6552,7 +6933,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -6573,7 +6954,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6585,7 +6966,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6598,7 +6979,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -6632,7 +7013,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6644,7 +7025,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6657,7 +7038,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -6685,7 +7066,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6697,7 +7078,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6710,7 +7091,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -6738,7 +7119,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6750,7 +7131,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6763,7 +7144,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -6793,7 +7174,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6805,7 +7186,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6818,7 +7199,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -6855,7 +7236,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6867,7 +7248,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6880,7 +7261,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -6944,7 +7325,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6956,7 +7337,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6969,7 +7350,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -7109,7 +7490,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7502,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7515,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -7228,7 +7609,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7240,7 +7621,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7253,7 +7634,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -7401,7 +7782,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7413,7 +7794,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7426,7 +7807,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -7508,7 +7889,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7520,7 +7901,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7533,7 +7914,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -7552,7 +7933,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7564,7 +7945,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7577,7 +7958,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -7602,7 +7983,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7614,7 +7995,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7627,7 +8008,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -7666,7 +8047,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +8059,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +8072,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 type RedirectSinkRequest struct {
@@ -7713,7 +8094,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7725,7 +8106,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7738,7 +8119,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -7791,7 +8172,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7803,7 +8184,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7816,7 +8197,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 type DiscardOutputRequest struct {
@@ -7835,7 +8216,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7847,7 +8228,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7860,7 +8241,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -7906,7 +8287,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7918,7 +8299,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7931,7 +8312,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 type ReadOutputRequest struct {
@@ -7948,7 +8329,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7960,7 +8341,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7973,7 +8354,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -8016,7 +8397,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8028,7 +8409,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8041,7 +8422,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -8080,7 +8461,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8092,7 +8473,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8105,7 +8486,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -8147,7 +8528,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8159,7 +8540,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8172,7 +8553,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -8201,7 +8582,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8213,7 +8594,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8226,7 +8607,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -8259,7 +8640,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8271,7 +8652,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8284,7 +8665,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -8310,7 +8691,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8322,7 +8703,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8335,7 +8716,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -8388,7 +8769,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8400,7 +8781,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8413,7 +8794,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -8455,7 +8836,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8467,7 +8848,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8480,7 +8861,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -8510,7 +8891,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8522,7 +8903,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8535,7 +8916,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -8582,7 +8963,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8594,7 +8975,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8607,7 +8988,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -8692,7 +9073,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8704,7 +9085,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8717,7 +9098,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -8736,7 +9117,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8748,7 +9129,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8761,7 +9142,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -8785,7 +9166,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8797,7 +9178,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8810,7 +9191,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -8851,7 +9232,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8863,7 +9244,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8876,7 +9257,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -8894,7 +9275,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8906,7 +9287,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8919,7 +9300,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -9179,7 +9560,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x05 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\"\r\n" +
 	"\vListRequest\";\n" +
 	"\fListResponse\x12+\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x17.holdfast.v1.JobSummaryR\x04jobs\"\xa1\x04\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x17.holdfast.v1.JobSummaryR\x04jobs\"\x8a\x05\n" +
 	"\n" +
 	"JobSummary\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
@@ -9201,11 +9582,41 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\arelease\x18\r \x01(\tR\arelease\x12\x12\n" +
 	"\x04late\x18\x0e \x01(\x04R\x04late\x12\x18\n" +
 	"\askipped\x18\x0f \x01(\x04R\askipped\x12#\n" +
-	"\rdead_lettered\x18\x10 \x01(\x04R\fdeadLettered\"#\n" +
+	"\rdead_lettered\x18\x10 \x01(\x04R\fdeadLettered\x121\n" +
+	"\x12records_per_second\x18Z \x01(\x01H\x00R\x10recordsPerSecond\x88\x01\x01\x12\x15\n" +
+	"\x03lag\x18[ \x01(\x03H\x01R\x03lag\x88\x01\x01B\x15\n" +
+	"\x13_records_per_secondB\x06\n" +
+	"\x04_lag\"&\n" +
+	"\x12ReadHistoryRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\"\x8f\x01\n" +
+	"\x13ReadHistoryResponse\x120\n" +
+	"\asamples\x18\x01 \x03(\v2\x16.holdfast.v1.JobSampleR\asamples\x12\x17\n" +
+	"\astep_ms\x18\x02 \x01(\rR\x06stepMs\x12-\n" +
+	"\x06events\x18\x03 \x03(\v2\x15.holdfast.v1.JobEventR\x06events\"\xe6\x03\n" +
+	"\tJobSample\x12\x17\n" +
+	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12.\n" +
+	"\x06status\x18\x02 \x01(\x0e2\x16.holdfast.v1.JobStatusR\x06status\x12\x1a\n" +
+	"\brestarts\x18\x03 \x01(\x04R\brestarts\x12\x18\n" +
+	"\adropped\x18\x04 \x01(\x04R\adropped\x121\n" +
+	"\x12records_per_second\x18\x05 \x01(\x01H\x00R\x10recordsPerSecond\x88\x01\x01\x12\x15\n" +
+	"\x03lag\x18\x06 \x01(\x03H\x01R\x03lag\x88\x01\x01\x12.\n" +
+	"\x11event_time_lag_ms\x18\a \x01(\x03H\x02R\x0eeventTimeLagMs\x88\x01\x01\x120\n" +
+	"\x12busy_ms_per_second\x18\b \x01(\rH\x03R\x0fbusyMsPerSecond\x88\x01\x01\x12B\n" +
+	"\x1bbackpressured_ms_per_second\x18\t \x01(\rH\x04R\x18backpressuredMsPerSecond\x88\x01\x01B\x15\n" +
+	"\x13_records_per_secondB\x06\n" +
+	"\x04_lagB\x14\n" +
+	"\x12_event_time_lag_msB\x15\n" +
+	"\x13_busy_ms_per_secondB\x1e\n" +
+	"\x1c_backpressured_ms_per_second\"\xa2\x01\n" +
+	"\bJobEvent\x12\x17\n" +
+	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12-\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x19.holdfast.v1.JobEventKindR\x04kind\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12:\n" +
+	"\texception\x18\x04 \x01(\v2\x1c.holdfast.v1.ExceptionRecordR\texception\"#\n" +
 	"\x0fDescribeRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"A\n" +
 	"\x10DescribeResponse\x12-\n" +
-	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xa9\x06\n" +
+	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xdc\x06\n" +
 	"\x0eJobDescription\x121\n" +
 	"\asummary\x18\x01 \x01(\v2\x17.holdfast.v1.JobSummaryR\asummary\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12;\n" +
@@ -9222,7 +9633,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	" \x01(\bR\x06locked\x12\x1b\n" +
 	"\twaits_for\x18\v \x01(\tR\bwaitsFor\x12U\n" +
 	"\x15parallelism_overrides\x18\x1e \x03(\v2 .holdfast.v1.ParallelismOverrideR\x14parallelismOverrides\x123\n" +
-	"\x06totals\x18\x1f \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12\x14\n" +
+	"\x06totals\x18\x1f \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x121\n" +
+	"\tkey_types\x18Z \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x12\x14\n" +
 	"\x05owner\x18( \x01(\tR\x05owner\x12(\n" +
 	"\x05usage\x18) \x03(\v2\x12.holdfast.v1.UsageR\x05usage\x122\n" +
 	"\tprocesses\x18P \x03(\v2\x14.holdfast.v1.ProcessR\tprocesses\"\x8a\x01\n" +
@@ -9716,7 +10128,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tClaimMode\x12\x1a\n" +
 	"\x16CLAIM_MODE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13CLAIM_MODE_NO_CLAIM\x10\x01\x12\x14\n" +
-	"\x10CLAIM_MODE_CLAIM\x10\x02*\xd5\x01\n" +
+	"\x10CLAIM_MODE_CLAIM\x10\x02*\xb9\x01\n" +
+	"\fJobEventKind\x12\x1e\n" +
+	"\x1aJOB_EVENT_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16JOB_EVENT_KIND_RELEASE\x10\x01\x12\x1a\n" +
+	"\x16JOB_EVENT_KIND_RESCALE\x10\x02\x12\x1a\n" +
+	"\x16JOB_EVENT_KIND_FAILURE\x10\x03\x12\x1a\n" +
+	"\x16JOB_EVENT_KIND_RESTART\x10\x04\x12\x19\n" +
+	"\x15JOB_EVENT_KIND_STATUS\x10\x05*\xd5\x01\n" +
 	"\x10GenerationStatus\x12!\n" +
 	"\x1dGENERATION_STATUS_UNSPECIFIED\x10\x00\x12\x1f\n" +
 	"\x1bGENERATION_STATUS_CANDIDATE\x10\x01\x12\x1e\n" +
@@ -9754,13 +10173,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18BARRIER_THEN_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15BARRIER_THEN_CONTINUE\x10\x01\x12\x18\n" +
 	"\x14BARRIER_THEN_SUSPEND\x10\x02\x12\x16\n" +
-	"\x12BARRIER_THEN_DRAIN\x10\x032\xf0\x0f\n" +
+	"\x12BARRIER_THEN_DRAIN\x10\x032\xc2\x10\n" +
 	"\n" +
 	"JobService\x12A\n" +
 	"\x06Submit\x12\x1a.holdfast.v1.SubmitRequest\x1a\x1b.holdfast.v1.SubmitResponse\x12A\n" +
 	"\x06Attach\x12\x1a.holdfast.v1.AttachRequest\x1a\x1b.holdfast.v1.AttachResponse\x12;\n" +
 	"\x04List\x12\x18.holdfast.v1.ListRequest\x1a\x19.holdfast.v1.ListResponse\x12G\n" +
-	"\bDescribe\x12\x1c.holdfast.v1.DescribeRequest\x1a\x1d.holdfast.v1.DescribeResponse\x12A\n" +
+	"\bDescribe\x12\x1c.holdfast.v1.DescribeRequest\x1a\x1d.holdfast.v1.DescribeResponse\x12P\n" +
+	"\vReadHistory\x12\x1f.holdfast.v1.ReadHistoryRequest\x1a .holdfast.v1.ReadHistoryResponse\x12A\n" +
 	"\x06Cancel\x12\x1a.holdfast.v1.CancelRequest\x1a\x1b.holdfast.v1.CancelResponse\x12A\n" +
 	"\x06Resume\x12\x1a.holdfast.v1.ResumeRequest\x1a\x1b.holdfast.v1.ResumeResponse\x12;\n" +
 	"\x04Stop\x12\x18.holdfast.v1.StopRequest\x1a\x19.holdfast.v1.StopResponse\x12_\n" +
@@ -9797,8 +10217,8 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 	return file_holdfast_v1_job_proto_rawDescData
 }
 
-var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 22)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 102)
+var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 23)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 106)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -9815,292 +10235,305 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(SubtaskStatus)(0),                 // 12: holdfast.v1.SubtaskStatus
 	(OutputMode)(0),                    // 13: holdfast.v1.OutputMode
 	(ClaimMode)(0),                     // 14: holdfast.v1.ClaimMode
-	(GenerationStatus)(0),              // 15: holdfast.v1.GenerationStatus
-	(ExceptionClass)(0),                // 16: holdfast.v1.ExceptionClass
-	(OperationStatus)(0),               // 17: holdfast.v1.OperationStatus
-	(CheckpointStatus)(0),              // 18: holdfast.v1.CheckpointStatus
-	(CheckpointTrigger)(0),             // 19: holdfast.v1.CheckpointTrigger
-	(CheckpointKind)(0),                // 20: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),                   // 21: holdfast.v1.BarrierThen
-	(*JobSpec)(nil),                    // 22: holdfast.v1.JobSpec
-	(*Operator)(nil),                   // 23: holdfast.v1.Operator
-	(*OperatorDefinition)(nil),         // 24: holdfast.v1.OperatorDefinition
-	(*WindowDefinition)(nil),           // 25: holdfast.v1.WindowDefinition
-	(*AggregateDefinition)(nil),        // 26: holdfast.v1.AggregateDefinition
-	(*OperatorTotals)(nil),             // 27: holdfast.v1.OperatorTotals
-	(*Notice)(nil),                     // 28: holdfast.v1.Notice
-	(*WatermarkStrategy)(nil),          // 29: holdfast.v1.WatermarkStrategy
-	(*Elsewhere)(nil),                  // 30: holdfast.v1.Elsewhere
-	(*OperatorInput)(nil),              // 31: holdfast.v1.OperatorInput
-	(*KeyType)(nil),                    // 32: holdfast.v1.KeyType
-	(*StateDescriptor)(nil),            // 33: holdfast.v1.StateDescriptor
-	(*MigratedType)(nil),               // 34: holdfast.v1.MigratedType
-	(*OperatorStateDescriptor)(nil),    // 35: holdfast.v1.OperatorStateDescriptor
-	(*StateTtl)(nil),                   // 36: holdfast.v1.StateTtl
-	(*SourceSpec)(nil),                 // 37: holdfast.v1.SourceSpec
-	(*SinkSpec)(nil),                   // 38: holdfast.v1.SinkSpec
-	(*CheckpointConfig)(nil),           // 39: holdfast.v1.CheckpointConfig
-	(*RestartStrategy)(nil),            // 40: holdfast.v1.RestartStrategy
-	(*NoRestart)(nil),                  // 41: holdfast.v1.NoRestart
-	(*FixedDelay)(nil),                 // 42: holdfast.v1.FixedDelay
-	(*FailureRate)(nil),                // 43: holdfast.v1.FailureRate
-	(*ExponentialDelay)(nil),           // 44: holdfast.v1.ExponentialDelay
-	(*StateBackend)(nil),               // 45: holdfast.v1.StateBackend
-	(*SubmitRequest)(nil),              // 46: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 47: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 48: holdfast.v1.SubmitResponse
-	(*AttachRequest)(nil),              // 49: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 50: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 51: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 52: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 53: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 54: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 55: holdfast.v1.JobSummary
-	(*DescribeRequest)(nil),            // 56: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 57: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 58: holdfast.v1.JobDescription
-	(*ParallelismOverride)(nil),        // 59: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 60: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 61: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 62: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 63: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 64: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 65: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 66: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 67: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 68: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 69: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 70: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 71: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 72: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 73: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 74: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 75: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 76: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 77: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 78: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 79: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 80: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 81: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 82: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 83: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 84: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 85: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 86: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 87: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 88: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 89: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 90: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 91: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 92: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 93: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 94: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 95: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 96: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 97: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 98: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 99: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 100: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 101: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 102: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 103: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 104: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 105: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 106: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 107: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 108: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 109: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 110: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 111: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 112: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 113: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 114: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 115: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 116: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 117: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 118: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 119: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 120: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 121: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 122: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 123: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 124: holdfast.v1.Error
-	(*Usage)(nil),                      // 125: holdfast.v1.Usage
-	(*Process)(nil),                    // 126: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 127: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 128: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 129: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 130: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 131: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 132: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 133: holdfast.v1.ReadLogsResponse
+	(JobEventKind)(0),                  // 15: holdfast.v1.JobEventKind
+	(GenerationStatus)(0),              // 16: holdfast.v1.GenerationStatus
+	(ExceptionClass)(0),                // 17: holdfast.v1.ExceptionClass
+	(OperationStatus)(0),               // 18: holdfast.v1.OperationStatus
+	(CheckpointStatus)(0),              // 19: holdfast.v1.CheckpointStatus
+	(CheckpointTrigger)(0),             // 20: holdfast.v1.CheckpointTrigger
+	(CheckpointKind)(0),                // 21: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),                   // 22: holdfast.v1.BarrierThen
+	(*JobSpec)(nil),                    // 23: holdfast.v1.JobSpec
+	(*Operator)(nil),                   // 24: holdfast.v1.Operator
+	(*OperatorDefinition)(nil),         // 25: holdfast.v1.OperatorDefinition
+	(*WindowDefinition)(nil),           // 26: holdfast.v1.WindowDefinition
+	(*AggregateDefinition)(nil),        // 27: holdfast.v1.AggregateDefinition
+	(*OperatorTotals)(nil),             // 28: holdfast.v1.OperatorTotals
+	(*Notice)(nil),                     // 29: holdfast.v1.Notice
+	(*WatermarkStrategy)(nil),          // 30: holdfast.v1.WatermarkStrategy
+	(*Elsewhere)(nil),                  // 31: holdfast.v1.Elsewhere
+	(*OperatorInput)(nil),              // 32: holdfast.v1.OperatorInput
+	(*KeyType)(nil),                    // 33: holdfast.v1.KeyType
+	(*StateDescriptor)(nil),            // 34: holdfast.v1.StateDescriptor
+	(*MigratedType)(nil),               // 35: holdfast.v1.MigratedType
+	(*OperatorStateDescriptor)(nil),    // 36: holdfast.v1.OperatorStateDescriptor
+	(*StateTtl)(nil),                   // 37: holdfast.v1.StateTtl
+	(*SourceSpec)(nil),                 // 38: holdfast.v1.SourceSpec
+	(*SinkSpec)(nil),                   // 39: holdfast.v1.SinkSpec
+	(*CheckpointConfig)(nil),           // 40: holdfast.v1.CheckpointConfig
+	(*RestartStrategy)(nil),            // 41: holdfast.v1.RestartStrategy
+	(*NoRestart)(nil),                  // 42: holdfast.v1.NoRestart
+	(*FixedDelay)(nil),                 // 43: holdfast.v1.FixedDelay
+	(*FailureRate)(nil),                // 44: holdfast.v1.FailureRate
+	(*ExponentialDelay)(nil),           // 45: holdfast.v1.ExponentialDelay
+	(*StateBackend)(nil),               // 46: holdfast.v1.StateBackend
+	(*SubmitRequest)(nil),              // 47: holdfast.v1.SubmitRequest
+	(*RestoreFrom)(nil),                // 48: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 49: holdfast.v1.SubmitResponse
+	(*AttachRequest)(nil),              // 50: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 51: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 52: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 53: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 54: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 55: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 56: holdfast.v1.JobSummary
+	(*ReadHistoryRequest)(nil),         // 57: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 58: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 59: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 60: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 61: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 62: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 63: holdfast.v1.JobDescription
+	(*ParallelismOverride)(nil),        // 64: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 65: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 66: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 67: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 68: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 69: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 70: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 71: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 72: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 73: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 74: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 75: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 76: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 77: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 78: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 79: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 80: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 81: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 82: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 83: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 84: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 85: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 86: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 87: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 88: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 89: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 90: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 91: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 92: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 93: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 94: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 95: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 96: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 97: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 98: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 99: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 100: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 101: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 102: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 103: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 104: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 105: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 106: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 107: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 108: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 109: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 110: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 111: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 112: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 113: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 114: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 115: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 116: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 117: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 118: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 119: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 120: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 121: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 122: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 123: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 124: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 125: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 126: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 127: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 128: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 129: holdfast.v1.Error
+	(*Usage)(nil),                      // 130: holdfast.v1.Usage
+	(*Process)(nil),                    // 131: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 132: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 133: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 134: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 135: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 136: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 137: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 138: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	23,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
-	39,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
-	40,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
-	45,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
+	24,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
+	40,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
+	41,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
+	46,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
 	0,   // 4: holdfast.v1.JobSpec.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	31,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
-	33,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
-	37,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
-	35,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	38,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
-	30,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
-	29,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
-	24,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
+	32,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
+	34,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
+	38,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
+	36,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	39,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
+	31,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
+	30,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
+	25,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
 	1,   // 13: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
-	25,  // 14: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
-	26,  // 15: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
-	28,  // 16: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
+	26,  // 14: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
+	27,  // 15: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
+	29,  // 16: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
 	2,   // 17: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
 	4,   // 18: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
-	36,  // 19: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
-	34,  // 20: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	37,  // 19: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
+	35,  // 20: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	3,   // 21: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
-	34,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	35,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	5,   // 23: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	6,   // 24: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	119, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	124, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	7,   // 26: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	120, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	125, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	10,  // 28: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	8,   // 29: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
 	9,   // 30: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
-	41,  // 31: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
-	42,  // 32: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
-	44,  // 33: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
-	43,  // 34: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	121, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
-	22,  // 36: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	47,  // 37: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	42,  // 31: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
+	43,  // 32: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
+	45,  // 33: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
+	44,  // 34: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
+	126, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	23,  // 36: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
+	48,  // 37: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
 	14,  // 38: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
 	13,  // 39: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	22,  // 40: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	50,  // 41: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	30,  // 42: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	33,  // 43: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	52,  // 44: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	23,  // 45: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	23,  // 40: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	51,  // 41: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	31,  // 42: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	34,  // 43: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	53,  // 44: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	24,  // 45: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
 	0,   // 46: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	55,  // 47: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	56,  // 47: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
 	11,  // 48: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	58,  // 49: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	55,  // 50: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	22,  // 51: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	62,  // 52: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	124, // 53: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	67,  // 54: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	68,  // 55: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	61,  // 56: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	60,  // 57: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	59,  // 58: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	27,  // 59: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	125, // 60: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	126, // 61: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	15,  // 62: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	124, // 63: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	124, // 64: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	12,  // 65: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	69,  // 66: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	66,  // 67: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	64,  // 68: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	63,  // 69: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	65,  // 70: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	27,  // 71: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	127, // 72: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	124, // 73: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	16,  // 74: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 75: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 76: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	17,  // 77: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	91,  // 78: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	124, // 79: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	91,  // 80: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	68,  // 81: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	89,  // 82: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	91,  // 83: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	88,  // 84: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	90,  // 85: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	90,  // 86: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	90,  // 87: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	18,  // 88: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	19,  // 89: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	93,  // 90: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	124, // 91: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	20,  // 92: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	21,  // 93: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	124, // 94: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	69,  // 95: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	94,  // 96: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	92,  // 97: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	32,  // 98: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	27,  // 99: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	58,  // 100: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	122, // 101: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	123, // 102: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	113, // 103: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	112, // 104: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	114, // 105: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	69,  // 106: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	116, // 107: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	46,  // 108: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	49,  // 109: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	53,  // 110: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	56,  // 111: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	70,  // 112: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	72,  // 113: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	78,  // 114: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	76,  // 115: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	80,  // 116: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	74,  // 117: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	82,  // 118: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	84,  // 119: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	86,  // 120: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	95,  // 121: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	128, // 122: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	129, // 123: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	130, // 124: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	97,  // 125: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	99,  // 126: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	101, // 127: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	103, // 128: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	105, // 129: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	107, // 130: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	109, // 131: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	110, // 132: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	117, // 133: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	48,  // 134: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	51,  // 135: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	54,  // 136: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	57,  // 137: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	71,  // 138: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	73,  // 139: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	79,  // 140: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	77,  // 141: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	81,  // 142: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	75,  // 143: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	83,  // 144: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	85,  // 145: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	87,  // 146: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	96,  // 147: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	131, // 148: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	132, // 149: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	133, // 150: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	98,  // 151: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	100, // 152: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	102, // 153: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	104, // 154: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	106, // 155: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	108, // 156: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	115, // 157: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	111, // 158: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	118, // 159: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	134, // [134:160] is the sub-list for method output_type
-	108, // [108:134] is the sub-list for method input_type
-	108, // [108:108] is the sub-list for extension type_name
-	108, // [108:108] is the sub-list for extension extendee
-	0,   // [0:108] is the sub-list for field type_name
+	59,  // 49: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	60,  // 50: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	11,  // 51: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	15,  // 52: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	72,  // 53: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	63,  // 54: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	56,  // 55: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	23,  // 56: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	67,  // 57: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	129, // 58: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	72,  // 59: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	73,  // 60: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	66,  // 61: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	65,  // 62: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	64,  // 63: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	28,  // 64: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	33,  // 65: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	130, // 66: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	131, // 67: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	16,  // 68: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	129, // 69: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	129, // 70: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	12,  // 71: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	74,  // 72: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	71,  // 73: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	69,  // 74: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	68,  // 75: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	70,  // 76: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	28,  // 77: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	132, // 78: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	129, // 79: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	17,  // 80: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 81: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 82: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	18,  // 83: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	96,  // 84: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	129, // 85: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	96,  // 86: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	73,  // 87: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	94,  // 88: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	96,  // 89: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	93,  // 90: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	95,  // 91: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	95,  // 92: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	95,  // 93: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	19,  // 94: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	20,  // 95: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	98,  // 96: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	129, // 97: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	21,  // 98: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	22,  // 99: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	129, // 100: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	74,  // 101: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	99,  // 102: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	97,  // 103: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	33,  // 104: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	28,  // 105: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	63,  // 106: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	127, // 107: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	128, // 108: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	118, // 109: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	117, // 110: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	119, // 111: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	74,  // 112: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	121, // 113: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	47,  // 114: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	50,  // 115: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	54,  // 116: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	61,  // 117: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	57,  // 118: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	75,  // 119: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	77,  // 120: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	83,  // 121: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	81,  // 122: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	85,  // 123: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	79,  // 124: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	87,  // 125: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	89,  // 126: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	91,  // 127: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	100, // 128: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	133, // 129: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	134, // 130: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	135, // 131: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	102, // 132: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	104, // 133: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	106, // 134: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	108, // 135: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	110, // 136: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	112, // 137: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	114, // 138: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	115, // 139: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	122, // 140: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	49,  // 141: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	52,  // 142: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	55,  // 143: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	62,  // 144: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	58,  // 145: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	76,  // 146: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	78,  // 147: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	84,  // 148: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	82,  // 149: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	86,  // 150: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	80,  // 151: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	88,  // 152: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	90,  // 153: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	92,  // 154: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	101, // 155: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	136, // 156: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	137, // 157: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	138, // 158: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	103, // 159: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	105, // 160: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	107, // 161: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	109, // 162: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	111, // 163: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	113, // 164: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	120, // 165: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	116, // 166: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	123, // 167: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	141, // [141:168] is the sub-list for method output_type
+	114, // [114:141] is the sub-list for method input_type
+	114, // [114:114] is the sub-list for extension type_name
+	114, // [114:114] is the sub-list for extension extendee
+	0,   // [0:114] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -10117,11 +10550,13 @@ func file_holdfast_v1_job_proto_init() {
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[42].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[47].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[72].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[82].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[91].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[33].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[76].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[86].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[95].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -10132,8 +10567,8 @@ func file_holdfast_v1_job_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
-			NumEnums:      22,
-			NumMessages:   102,
+			NumEnums:      23,
+			NumMessages:   106,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

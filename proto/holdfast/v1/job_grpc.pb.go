@@ -23,6 +23,7 @@ const (
 	JobService_Attach_FullMethodName             = "/holdfast.v1.JobService/Attach"
 	JobService_List_FullMethodName               = "/holdfast.v1.JobService/List"
 	JobService_Describe_FullMethodName           = "/holdfast.v1.JobService/Describe"
+	JobService_ReadHistory_FullMethodName        = "/holdfast.v1.JobService/ReadHistory"
 	JobService_Cancel_FullMethodName             = "/holdfast.v1.JobService/Cancel"
 	JobService_Resume_FullMethodName             = "/holdfast.v1.JobService/Resume"
 	JobService_Stop_FullMethodName               = "/holdfast.v1.JobService/Stop"
@@ -62,6 +63,8 @@ type JobServiceClient interface {
 	Attach(ctx context.Context, in *AttachRequest, opts ...grpc.CallOption) (*AttachResponse, error)
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
+	// ReadHistory returns the figures of a job's last hour, and its timeline.
+	ReadHistory(ctx context.Context, in *ReadHistoryRequest, opts ...grpc.CallOption) (*ReadHistoryResponse, error)
 	// Cancel ends a job. Its checkpoints are deleted.
 	Cancel(ctx context.Context, in *CancelRequest, opts ...grpc.CallOption) (*CancelResponse, error)
 	// Resume lets a SUSPENDED job go on from its newest completed checkpoint.
@@ -154,6 +157,16 @@ func (c *jobServiceClient) Describe(ctx context.Context, in *DescribeRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DescribeResponse)
 	err := c.cc.Invoke(ctx, JobService_Describe_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobServiceClient) ReadHistory(ctx context.Context, in *ReadHistoryRequest, opts ...grpc.CallOption) (*ReadHistoryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadHistoryResponse)
+	err := c.cc.Invoke(ctx, JobService_ReadHistory_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -404,6 +417,8 @@ type JobServiceServer interface {
 	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
+	// ReadHistory returns the figures of a job's last hour, and its timeline.
+	ReadHistory(context.Context, *ReadHistoryRequest) (*ReadHistoryResponse, error)
 	// Cancel ends a job. Its checkpoints are deleted.
 	Cancel(context.Context, *CancelRequest) (*CancelResponse, error)
 	// Resume lets a SUSPENDED job go on from its newest completed checkpoint.
@@ -473,6 +488,9 @@ func (UnimplementedJobServiceServer) List(context.Context, *ListRequest) (*ListR
 }
 func (UnimplementedJobServiceServer) Describe(context.Context, *DescribeRequest) (*DescribeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Describe not implemented")
+}
+func (UnimplementedJobServiceServer) ReadHistory(context.Context, *ReadHistoryRequest) (*ReadHistoryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadHistory not implemented")
 }
 func (UnimplementedJobServiceServer) Cancel(context.Context, *CancelRequest) (*CancelResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Cancel not implemented")
@@ -629,6 +647,24 @@ func _JobService_Describe_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(JobServiceServer).Describe(ctx, req.(*DescribeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _JobService_ReadHistory_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadHistoryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).ReadHistory(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_ReadHistory_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).ReadHistory(ctx, req.(*ReadHistoryRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1044,6 +1080,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Describe",
 			Handler:    _JobService_Describe_Handler,
+		},
+		{
+			MethodName: "ReadHistory",
+			Handler:    _JobService_ReadHistory_Handler,
 		},
 		{
 			MethodName: "Cancel",

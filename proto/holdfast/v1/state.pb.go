@@ -366,8 +366,10 @@ type ScanRequest struct {
 	// At most this many entries; 0 means 1000, at most 10000.
 	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// From the page before; empty for the first.
-	PageToken     []byte `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	KeysOnly      bool   `protobuf:"varint,4,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	PageToken []byte `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	KeysOnly  bool   `protobuf:"varint,4,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	// Answer with decoded in place of entries.
+	Decode        bool `protobuf:"varint,5,opt,name=decode,proto3" json:"decode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -430,6 +432,13 @@ func (x *ScanRequest) GetKeysOnly() bool {
 	return false
 }
 
+func (x *ScanRequest) GetDecode() bool {
+	if x != nil {
+		return x.Decode
+	}
+	return false
+}
+
 type ScanResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*StateEntry          `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
@@ -439,6 +448,8 @@ type ScanResponse struct {
 	StateDescriptor *StateDescriptor `protobuf:"bytes,4,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
 	// As in GetResponse.
 	OperatorState *OperatorStateDescriptor `protobuf:"bytes,5,opt,name=operator_state,json=operatorState,proto3" json:"operator_state,omitempty"`
+	// The entries as JSON objects, as `holdfast state list -o json` prints them (docs/console.md). Integers beyond 2^53 are strings.
+	Decoded       []*structpb.Value `protobuf:"bytes,6,rep,name=decoded,proto3" json:"decoded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -504,6 +515,13 @@ func (x *ScanResponse) GetStateDescriptor() *StateDescriptor {
 func (x *ScanResponse) GetOperatorState() *OperatorStateDescriptor {
 	if x != nil {
 		return x.OperatorState
+	}
+	return nil
+}
+
+func (x *ScanResponse) GetDecoded() []*structpb.Value {
+	if x != nil {
+		return x.Decoded
 	}
 	return nil
 }
@@ -858,7 +876,9 @@ type SnapshotDescription struct {
 	InlineBytes uint64 `protobuf:"varint,11,opt,name=inline_bytes,json=inlineBytes,proto3" json:"inline_bytes,omitempty"`
 	// Sinks of the guarantee EXACTLY_ONCE, with what of their output up to the checkpoint
 	// was not published when it was written. Nothing is known of nodes and problems.
-	Sinks         []*SinkDescription `protobuf:"bytes,12,rep,name=sinks,proto3" json:"sinks,omitempty"`
+	Sinks []*SinkDescription `protobuf:"bytes,12,rep,name=sinks,proto3" json:"sinks,omitempty"`
+	// The key types of the operators whose program declared none.
+	KeyTypes      []*KeyType `protobuf:"bytes,13,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -973,6 +993,13 @@ func (x *SnapshotDescription) GetInlineBytes() uint64 {
 func (x *SnapshotDescription) GetSinks() []*SinkDescription {
 	if x != nil {
 		return x.Sinks
+	}
+	return nil
+}
+
+func (x *SnapshotDescription) GetKeyTypes() []*KeyType {
+	if x != nil {
+		return x.KeyTypes
 	}
 	return nil
 }
@@ -2135,19 +2162,21 @@ const file_holdfast_v1_state_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
 	"\x05found\x18\x03 \x01(\bR\x05found\x12\x1b\n" +
 	"\tkey_group\x18\x04 \x01(\rR\bkeyGroup\x12\x12\n" +
-	"\x04part\x18\x14 \x01(\fR\x04part\"\x98\x01\n" +
+	"\x04part\x18\x14 \x01(\fR\x04part\"\xb0\x01\n" +
 	"\vScanRequest\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.holdfast.v1.StateSelectorR\x05state\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\fR\tpageToken\x12\x1b\n" +
-	"\tkeys_only\x18\x04 \x01(\bR\bkeysOnly\"\x93\x02\n" +
+	"\tkeys_only\x18\x04 \x01(\bR\bkeysOnly\x12\x16\n" +
+	"\x06decode\x18\x05 \x01(\bR\x06decode\"\xc5\x02\n" +
 	"\fScanResponse\x121\n" +
 	"\aentries\x18\x01 \x03(\v2\x17.holdfast.v1.StateEntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\fR\rnextPageToken\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x12G\n" +
 	"\x10state_descriptor\x18\x04 \x01(\v2\x1c.holdfast.v1.StateDescriptorR\x0fstateDescriptor\x12K\n" +
-	"\x0eoperator_state\x18\x05 \x01(\v2$.holdfast.v1.OperatorStateDescriptorR\roperatorState\"\x8b\x02\n" +
+	"\x0eoperator_state\x18\x05 \x01(\v2$.holdfast.v1.OperatorStateDescriptorR\roperatorState\x120\n" +
+	"\adecoded\x18\x06 \x03(\v2\x16.google.protobuf.ValueR\adecoded\"\x8b\x02\n" +
 	"\fQueryRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x1d\n" +
@@ -2174,7 +2203,7 @@ const file_holdfast_v1_state_proto_rawDesc = "" +
 	"\x17DescribeSnapshotRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"X\n" +
 	"\x18DescribeSnapshotResponse\x12<\n" +
-	"\bsnapshot\x18\x01 \x01(\v2 .holdfast.v1.SnapshotDescriptionR\bsnapshot\"\xd1\x03\n" +
+	"\bsnapshot\x18\x01 \x01(\v2 .holdfast.v1.SnapshotDescriptionR\bsnapshot\"\x84\x04\n" +
 	"\x13SnapshotDescription\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.holdfast.v1.SnapshotKindR\x04kind\x12)\n" +
@@ -2189,7 +2218,8 @@ const file_holdfast_v1_state_proto_rawDesc = "" +
 	"file_bytes\x18\n" +
 	" \x01(\x04R\tfileBytes\x12!\n" +
 	"\finline_bytes\x18\v \x01(\x04R\vinlineBytes\x122\n" +
-	"\x05sinks\x18\f \x03(\v2\x1c.holdfast.v1.SinkDescriptionR\x05sinks\"\xe1\x02\n" +
+	"\x05sinks\x18\f \x03(\v2\x1c.holdfast.v1.SinkDescriptionR\x05sinks\x121\n" +
+	"\tkey_types\x18\r \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\xe1\x02\n" +
 	"\x1bSnapshotOperatorDescription\x121\n" +
 	"\boperator\x18\x01 \x01(\v2\x15.holdfast.v1.OperatorR\boperator\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12C\n" +
@@ -2339,8 +2369,9 @@ var file_holdfast_v1_state_proto_goTypes = []any{
 	(*structpb.Value)(nil),                   // 30: google.protobuf.Value
 	(SnapshotKind)(0),                        // 31: holdfast.v1.SnapshotKind
 	(*SinkDescription)(nil),                  // 32: holdfast.v1.SinkDescription
-	(*Operator)(nil),                         // 33: holdfast.v1.Operator
-	(*Position)(nil),                         // 34: holdfast.v1.Position
+	(*KeyType)(nil),                          // 33: holdfast.v1.KeyType
+	(*Operator)(nil),                         // 34: holdfast.v1.Operator
+	(*Position)(nil),                         // 35: holdfast.v1.Position
 }
 var file_holdfast_v1_state_proto_depIdxs = []int32{
 	1,  // 0: holdfast.v1.GetRequest.state:type_name -> holdfast.v1.StateSelector
@@ -2351,53 +2382,55 @@ var file_holdfast_v1_state_proto_depIdxs = []int32{
 	4,  // 5: holdfast.v1.ScanResponse.entries:type_name -> holdfast.v1.StateEntry
 	28, // 6: holdfast.v1.ScanResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
 	29, // 7: holdfast.v1.ScanResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
-	9,  // 8: holdfast.v1.QueryResponse.entries:type_name -> holdfast.v1.QueryEntry
-	30, // 9: holdfast.v1.QueryEntry.value:type_name -> google.protobuf.Value
-	12, // 10: holdfast.v1.DescribeSnapshotResponse.snapshot:type_name -> holdfast.v1.SnapshotDescription
-	31, // 11: holdfast.v1.SnapshotDescription.kind:type_name -> holdfast.v1.SnapshotKind
-	13, // 12: holdfast.v1.SnapshotDescription.operators:type_name -> holdfast.v1.SnapshotOperatorDescription
-	32, // 13: holdfast.v1.SnapshotDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	33, // 14: holdfast.v1.SnapshotOperatorDescription.operator:type_name -> holdfast.v1.Operator
-	34, // 15: holdfast.v1.SnapshotOperatorDescription.positions:type_name -> holdfast.v1.Position
-	14, // 16: holdfast.v1.SnapshotOperatorDescription.subtasks:type_name -> holdfast.v1.SnapshotSubtaskDescription
-	15, // 17: holdfast.v1.SnapshotOperatorDescription.states:type_name -> holdfast.v1.SnapshotStateDescription
-	16, // 18: holdfast.v1.SnapshotOperatorDescription.operator_states:type_name -> holdfast.v1.SnapshotOperatorStateDescription
-	28, // 19: holdfast.v1.SnapshotStateDescription.state:type_name -> holdfast.v1.StateDescriptor
-	29, // 20: holdfast.v1.SnapshotOperatorStateDescription.state:type_name -> holdfast.v1.OperatorStateDescriptor
-	28, // 21: holdfast.v1.ReadSnapshotRequest.declared:type_name -> holdfast.v1.StateDescriptor
-	29, // 22: holdfast.v1.ReadSnapshotRequest.declared_operator:type_name -> holdfast.v1.OperatorStateDescriptor
-	28, // 23: holdfast.v1.ReadSnapshotResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
-	4,  // 24: holdfast.v1.ReadSnapshotResponse.entries:type_name -> holdfast.v1.StateEntry
-	29, // 25: holdfast.v1.ReadSnapshotResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
-	21, // 26: holdfast.v1.VerifySnapshotResponse.problem:type_name -> holdfast.v1.SnapshotProblem
-	22, // 27: holdfast.v1.VerifySnapshotResponse.verified:type_name -> holdfast.v1.SnapshotVerified
-	0,  // 28: holdfast.v1.SnapshotProblem.fault:type_name -> holdfast.v1.SnapshotFault
-	24, // 29: holdfast.v1.WriteSnapshotRequest.begin:type_name -> holdfast.v1.BeginSnapshot
-	25, // 30: holdfast.v1.WriteSnapshotRequest.operator:type_name -> holdfast.v1.OperatorChange
-	26, // 31: holdfast.v1.WriteSnapshotRequest.entries:type_name -> holdfast.v1.EntriesOfState
-	28, // 32: holdfast.v1.OperatorChange.states:type_name -> holdfast.v1.StateDescriptor
-	29, // 33: holdfast.v1.OperatorChange.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	34, // 34: holdfast.v1.OperatorChange.positions:type_name -> holdfast.v1.Position
-	4,  // 35: holdfast.v1.EntriesOfState.entries:type_name -> holdfast.v1.StateEntry
-	2,  // 36: holdfast.v1.StateService.Get:input_type -> holdfast.v1.GetRequest
-	5,  // 37: holdfast.v1.StateService.Scan:input_type -> holdfast.v1.ScanRequest
-	7,  // 38: holdfast.v1.StateService.Query:input_type -> holdfast.v1.QueryRequest
-	10, // 39: holdfast.v1.StateService.DescribeSnapshot:input_type -> holdfast.v1.DescribeSnapshotRequest
-	17, // 40: holdfast.v1.StateService.ReadSnapshot:input_type -> holdfast.v1.ReadSnapshotRequest
-	19, // 41: holdfast.v1.StateService.VerifySnapshot:input_type -> holdfast.v1.VerifySnapshotRequest
-	23, // 42: holdfast.v1.StateService.WriteSnapshot:input_type -> holdfast.v1.WriteSnapshotRequest
-	3,  // 43: holdfast.v1.StateService.Get:output_type -> holdfast.v1.GetResponse
-	6,  // 44: holdfast.v1.StateService.Scan:output_type -> holdfast.v1.ScanResponse
-	8,  // 45: holdfast.v1.StateService.Query:output_type -> holdfast.v1.QueryResponse
-	11, // 46: holdfast.v1.StateService.DescribeSnapshot:output_type -> holdfast.v1.DescribeSnapshotResponse
-	18, // 47: holdfast.v1.StateService.ReadSnapshot:output_type -> holdfast.v1.ReadSnapshotResponse
-	20, // 48: holdfast.v1.StateService.VerifySnapshot:output_type -> holdfast.v1.VerifySnapshotResponse
-	27, // 49: holdfast.v1.StateService.WriteSnapshot:output_type -> holdfast.v1.WriteSnapshotResponse
-	43, // [43:50] is the sub-list for method output_type
-	36, // [36:43] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	30, // 8: holdfast.v1.ScanResponse.decoded:type_name -> google.protobuf.Value
+	9,  // 9: holdfast.v1.QueryResponse.entries:type_name -> holdfast.v1.QueryEntry
+	30, // 10: holdfast.v1.QueryEntry.value:type_name -> google.protobuf.Value
+	12, // 11: holdfast.v1.DescribeSnapshotResponse.snapshot:type_name -> holdfast.v1.SnapshotDescription
+	31, // 12: holdfast.v1.SnapshotDescription.kind:type_name -> holdfast.v1.SnapshotKind
+	13, // 13: holdfast.v1.SnapshotDescription.operators:type_name -> holdfast.v1.SnapshotOperatorDescription
+	32, // 14: holdfast.v1.SnapshotDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	33, // 15: holdfast.v1.SnapshotDescription.key_types:type_name -> holdfast.v1.KeyType
+	34, // 16: holdfast.v1.SnapshotOperatorDescription.operator:type_name -> holdfast.v1.Operator
+	35, // 17: holdfast.v1.SnapshotOperatorDescription.positions:type_name -> holdfast.v1.Position
+	14, // 18: holdfast.v1.SnapshotOperatorDescription.subtasks:type_name -> holdfast.v1.SnapshotSubtaskDescription
+	15, // 19: holdfast.v1.SnapshotOperatorDescription.states:type_name -> holdfast.v1.SnapshotStateDescription
+	16, // 20: holdfast.v1.SnapshotOperatorDescription.operator_states:type_name -> holdfast.v1.SnapshotOperatorStateDescription
+	28, // 21: holdfast.v1.SnapshotStateDescription.state:type_name -> holdfast.v1.StateDescriptor
+	29, // 22: holdfast.v1.SnapshotOperatorStateDescription.state:type_name -> holdfast.v1.OperatorStateDescriptor
+	28, // 23: holdfast.v1.ReadSnapshotRequest.declared:type_name -> holdfast.v1.StateDescriptor
+	29, // 24: holdfast.v1.ReadSnapshotRequest.declared_operator:type_name -> holdfast.v1.OperatorStateDescriptor
+	28, // 25: holdfast.v1.ReadSnapshotResponse.state_descriptor:type_name -> holdfast.v1.StateDescriptor
+	4,  // 26: holdfast.v1.ReadSnapshotResponse.entries:type_name -> holdfast.v1.StateEntry
+	29, // 27: holdfast.v1.ReadSnapshotResponse.operator_state:type_name -> holdfast.v1.OperatorStateDescriptor
+	21, // 28: holdfast.v1.VerifySnapshotResponse.problem:type_name -> holdfast.v1.SnapshotProblem
+	22, // 29: holdfast.v1.VerifySnapshotResponse.verified:type_name -> holdfast.v1.SnapshotVerified
+	0,  // 30: holdfast.v1.SnapshotProblem.fault:type_name -> holdfast.v1.SnapshotFault
+	24, // 31: holdfast.v1.WriteSnapshotRequest.begin:type_name -> holdfast.v1.BeginSnapshot
+	25, // 32: holdfast.v1.WriteSnapshotRequest.operator:type_name -> holdfast.v1.OperatorChange
+	26, // 33: holdfast.v1.WriteSnapshotRequest.entries:type_name -> holdfast.v1.EntriesOfState
+	28, // 34: holdfast.v1.OperatorChange.states:type_name -> holdfast.v1.StateDescriptor
+	29, // 35: holdfast.v1.OperatorChange.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	35, // 36: holdfast.v1.OperatorChange.positions:type_name -> holdfast.v1.Position
+	4,  // 37: holdfast.v1.EntriesOfState.entries:type_name -> holdfast.v1.StateEntry
+	2,  // 38: holdfast.v1.StateService.Get:input_type -> holdfast.v1.GetRequest
+	5,  // 39: holdfast.v1.StateService.Scan:input_type -> holdfast.v1.ScanRequest
+	7,  // 40: holdfast.v1.StateService.Query:input_type -> holdfast.v1.QueryRequest
+	10, // 41: holdfast.v1.StateService.DescribeSnapshot:input_type -> holdfast.v1.DescribeSnapshotRequest
+	17, // 42: holdfast.v1.StateService.ReadSnapshot:input_type -> holdfast.v1.ReadSnapshotRequest
+	19, // 43: holdfast.v1.StateService.VerifySnapshot:input_type -> holdfast.v1.VerifySnapshotRequest
+	23, // 44: holdfast.v1.StateService.WriteSnapshot:input_type -> holdfast.v1.WriteSnapshotRequest
+	3,  // 45: holdfast.v1.StateService.Get:output_type -> holdfast.v1.GetResponse
+	6,  // 46: holdfast.v1.StateService.Scan:output_type -> holdfast.v1.ScanResponse
+	8,  // 47: holdfast.v1.StateService.Query:output_type -> holdfast.v1.QueryResponse
+	11, // 48: holdfast.v1.StateService.DescribeSnapshot:output_type -> holdfast.v1.DescribeSnapshotResponse
+	18, // 49: holdfast.v1.StateService.ReadSnapshot:output_type -> holdfast.v1.ReadSnapshotResponse
+	20, // 50: holdfast.v1.StateService.VerifySnapshot:output_type -> holdfast.v1.VerifySnapshotResponse
+	27, // 51: holdfast.v1.StateService.WriteSnapshot:output_type -> holdfast.v1.WriteSnapshotResponse
+	45, // [45:52] is the sub-list for method output_type
+	38, // [38:45] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_state_proto_init() }

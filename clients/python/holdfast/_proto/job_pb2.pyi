@@ -121,6 +121,15 @@ class ClaimMode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CLAIM_MODE_NO_CLAIM: _ClassVar[ClaimMode]
     CLAIM_MODE_CLAIM: _ClassVar[ClaimMode]
 
+class JobEventKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    JOB_EVENT_KIND_UNSPECIFIED: _ClassVar[JobEventKind]
+    JOB_EVENT_KIND_RELEASE: _ClassVar[JobEventKind]
+    JOB_EVENT_KIND_RESCALE: _ClassVar[JobEventKind]
+    JOB_EVENT_KIND_FAILURE: _ClassVar[JobEventKind]
+    JOB_EVENT_KIND_RESTART: _ClassVar[JobEventKind]
+    JOB_EVENT_KIND_STATUS: _ClassVar[JobEventKind]
+
 class GenerationStatus(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     GENERATION_STATUS_UNSPECIFIED: _ClassVar[GenerationStatus]
@@ -238,6 +247,12 @@ OUTPUT_MODE_FORK: OutputMode
 CLAIM_MODE_UNSPECIFIED: ClaimMode
 CLAIM_MODE_NO_CLAIM: ClaimMode
 CLAIM_MODE_CLAIM: ClaimMode
+JOB_EVENT_KIND_UNSPECIFIED: JobEventKind
+JOB_EVENT_KIND_RELEASE: JobEventKind
+JOB_EVENT_KIND_RESCALE: JobEventKind
+JOB_EVENT_KIND_FAILURE: JobEventKind
+JOB_EVENT_KIND_RESTART: JobEventKind
+JOB_EVENT_KIND_STATUS: JobEventKind
 GENERATION_STATUS_UNSPECIFIED: GenerationStatus
 GENERATION_STATUS_CANDIDATE: GenerationStatus
 GENERATION_STATUS_ON_TRIAL: GenerationStatus
@@ -760,7 +775,7 @@ class ListResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ...) -> None: ...
 
 class JobSummary(_message.Message):
-    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered")
+    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered", "records_per_second", "lag")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -777,6 +792,8 @@ class JobSummary(_message.Message):
     LATE_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_FIELD_NUMBER: _ClassVar[int]
     DEAD_LETTERED_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    LAG_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     name: str
     status: JobStatus
@@ -793,7 +810,59 @@ class JobSummary(_message.Message):
     late: int
     skipped: int
     dead_lettered: int
-    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ...) -> None: ...
+    records_per_second: float
+    lag: int
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ...) -> None: ...
+
+class ReadHistoryRequest(_message.Message):
+    __slots__ = ("job",)
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    def __init__(self, job: _Optional[str] = ...) -> None: ...
+
+class ReadHistoryResponse(_message.Message):
+    __slots__ = ("samples", "step_ms", "events")
+    SAMPLES_FIELD_NUMBER: _ClassVar[int]
+    STEP_MS_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    samples: _containers.RepeatedCompositeFieldContainer[JobSample]
+    step_ms: int
+    events: _containers.RepeatedCompositeFieldContainer[JobEvent]
+    def __init__(self, samples: _Optional[_Iterable[_Union[JobSample, _Mapping]]] = ..., step_ms: _Optional[int] = ..., events: _Optional[_Iterable[_Union[JobEvent, _Mapping]]] = ...) -> None: ...
+
+class JobSample(_message.Message):
+    __slots__ = ("time_ms", "status", "restarts", "dropped", "records_per_second", "lag", "event_time_lag_ms", "busy_ms_per_second", "backpressured_ms_per_second")
+    TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESTARTS_FIELD_NUMBER: _ClassVar[int]
+    DROPPED_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    LAG_FIELD_NUMBER: _ClassVar[int]
+    EVENT_TIME_LAG_MS_FIELD_NUMBER: _ClassVar[int]
+    BUSY_MS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    BACKPRESSURED_MS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    time_ms: int
+    status: JobStatus
+    restarts: int
+    dropped: int
+    records_per_second: float
+    lag: int
+    event_time_lag_ms: int
+    busy_ms_per_second: int
+    backpressured_ms_per_second: int
+    def __init__(self, time_ms: _Optional[int] = ..., status: _Optional[_Union[JobStatus, str]] = ..., restarts: _Optional[int] = ..., dropped: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., event_time_lag_ms: _Optional[int] = ..., busy_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ...) -> None: ...
+
+class JobEvent(_message.Message):
+    __slots__ = ("time_ms", "kind", "text", "exception")
+    TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    EXCEPTION_FIELD_NUMBER: _ClassVar[int]
+    time_ms: int
+    kind: JobEventKind
+    text: str
+    exception: ExceptionRecord
+    def __init__(self, time_ms: _Optional[int] = ..., kind: _Optional[_Union[JobEventKind, str]] = ..., text: _Optional[str] = ..., exception: _Optional[_Union[ExceptionRecord, _Mapping]] = ...) -> None: ...
 
 class DescribeRequest(_message.Message):
     __slots__ = ("job",)
@@ -808,7 +877,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[JobDescription, _Mapping]] = ...) -> None: ...
 
 class JobDescription(_message.Message):
-    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "owner", "usage", "processes")
+    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "key_types", "owner", "usage", "processes")
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -822,6 +891,7 @@ class JobDescription(_message.Message):
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     PARALLELISM_OVERRIDES_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
+    KEY_TYPES_FIELD_NUMBER: _ClassVar[int]
     OWNER_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
     PROCESSES_FIELD_NUMBER: _ClassVar[int]
@@ -838,10 +908,11 @@ class JobDescription(_message.Message):
     waits_for: str
     parallelism_overrides: _containers.RepeatedCompositeFieldContainer[ParallelismOverride]
     totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
+    key_types: _containers.RepeatedCompositeFieldContainer[KeyType]
     owner: str
     usage: _containers.RepeatedCompositeFieldContainer[_quota_pb2.Usage]
     processes: _containers.RepeatedCompositeFieldContainer[_probe_pb2.Process]
-    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ...) -> None: ...
+    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ..., processes: _Optional[_Iterable[_Union[_probe_pb2.Process, _Mapping]]] = ...) -> None: ...
 
 class ParallelismOverride(_message.Message):
     __slots__ = ("operator_uid", "parallelism", "declared", "auto")

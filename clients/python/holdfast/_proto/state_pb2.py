@@ -18,7 +18,7 @@ from . import job_pb2 as holdfast_dot_v1_dot_job__pb2
 from . import metadata_pb2 as holdfast_dot_v1_dot_metadata__pb2
 
 
-DESCRIPTOR = _POOL.AddSerializedFile(b'\n\x17holdfast/v1/state.proto\x12\x0bholdfast.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\"]\n\rStateSelector\x12\x0b\n\x03job\x18\x01 \x01(\t\x12\x14\n\x0coperator_uid\x18\x02 \x01(\t\x12\x12\n\nstate_name\x18\x03 \x01(\t\x12\x15\n\rcheckpoint_id\x18\x04 \x01(\x04\"E\n\nGetRequest\x12)\n\x05state\x18\x01 \x01(\x0b\x32\x1a.holdfast.v1.StateSelector\x12\x0c\n\x04keys\x18\x02 \x03(\x0c\"\xbb\x01\n\x0bGetResponse\x12(\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x36\n\x10state_descriptor\x18\x03 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12<\n\x0eoperator_state\x18\x04 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"X\n\nStateEntry\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\r\n\x05value\x18\x02 \x01(\x0c\x12\r\n\x05\x66ound\x18\x03 \x01(\x08\x12\x11\n\tkey_group\x18\x04 \x01(\r\x12\x0c\n\x04part\x18\x14 \x01(\x0c\"r\n\x0bScanRequest\x12)\n\x05state\x18\x01 \x01(\x0b\x32\x1a.holdfast.v1.StateSelector\x12\x11\n\tpage_size\x18\x02 \x01(\r\x12\x12\n\npage_token\x18\x03 \x01(\x0c\x12\x11\n\tkeys_only\x18\x04 \x01(\x08\"\xd5\x01\n\x0cScanResponse\x12(\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\x0c\x12\x0c\n\x04type\x18\x03 \x01(\t\x12\x36\n\x10state_descriptor\x18\x04 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12<\n\x0eoperator_state\x18\x05 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"\xbc\x01\n\x0cQueryRequest\x12\x0b\n\x03job\x18\x01 \x01(\t\x12\x14\n\x0coperator_uid\x18\x02 \x01(\t\x12\x12\n\nstate_name\x18\x03 \x01(\t\x12\x0c\n\x04keys\x18\x04 \x03(\t\x12\x10\n\x08key_type\x18\x05 \x01(\t\x12\x14\n\x07map_key\x18\x06 \x01(\tH\x00\x88\x01\x01\x12\x0c\n\x04live\x18\x07 \x01(\x08\x12\x11\n\tpage_size\x18\x08 \x01(\r\x12\x12\n\npage_token\x18\t \x01(\tB\n\n\x08_map_key\"i\n\rQueryResponse\x12(\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x17.holdfast.v1.QueryEntry\x12\x15\n\rcheckpoint_id\x18\x02 \x01(\x04\x12\x17\n\x0fnext_page_token\x18\x03 \x01(\t\"O\n\nQueryEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05\x66ound\x18\x02 \x01(\x08\x12%\n\x05value\x18\x03 \x01(\x0b\x32\x16.google.protobuf.Value\"\'\n\x17\x44\x65scribeSnapshotRequest\x12\x0c\n\x04path\x18\x01 \x01(\t\"N\n\x18\x44\x65scribeSnapshotResponse\x12\x32\n\x08snapshot\x18\x01 \x01(\x0b\x32 .holdfast.v1.SnapshotDescription\"\xd8\x02\n\x13SnapshotDescription\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\'\n\x04kind\x18\x02 \x01(\x0e\x32\x19.holdfast.v1.SnapshotKind\x12\x18\n\x10holdfast_version\x18\x03 \x01(\t\x12\x0e\n\x06job_id\x18\x04 \x01(\t\x12\x10\n\x08job_name\x18\x05 \x01(\t\x12\x15\n\rcheckpoint_id\x18\x06 \x01(\x04\x12\x14\n\x0ctimestamp_ms\x18\x07 \x01(\x03\x12;\n\toperators\x18\x08 \x03(\x0b\x32(.holdfast.v1.SnapshotOperatorDescription\x12\r\n\x05\x66iles\x18\t \x01(\x04\x12\x12\n\nfile_bytes\x18\n \x01(\x04\x12\x14\n\x0cinline_bytes\x18\x0b \x01(\x04\x12+\n\x05sinks\x18\x0c \x03(\x0b\x32\x1c.holdfast.v1.SinkDescription\"\xaa\x02\n\x1bSnapshotOperatorDescription\x12\'\n\x08operator\x18\x01 \x01(\x0b\x32\x15.holdfast.v1.Operator\x12(\n\tpositions\x18\x02 \x03(\x0b\x32\x15.holdfast.v1.Position\x12\x39\n\x08subtasks\x18\x03 \x03(\x0b\x32\'.holdfast.v1.SnapshotSubtaskDescription\x12\x35\n\x06states\x18\x04 \x03(\x0b\x32%.holdfast.v1.SnapshotStateDescription\x12\x46\n\x0foperator_states\x18\x05 \x03(\x0b\x32-.holdfast.v1.SnapshotOperatorStateDescription\"\xbb\x01\n\x1aSnapshotSubtaskDescription\x12\r\n\x05index\x18\x01 \x01(\r\x12\x17\n\x0fkey_group_start\x18\x02 \x01(\r\x12\x15\n\rkey_group_end\x18\x03 \x01(\r\x12\x0f\n\x07\x66ormats\x18\x04 \x03(\t\x12\r\n\x05\x66iles\x18\x05 \x01(\x04\x12\x12\n\nfile_bytes\x18\x06 \x01(\x04\x12\x14\n\x0cshared_bytes\x18\x07 \x01(\x04\x12\x14\n\x0cinline_bytes\x18\x08 \x01(\x04\"\x87\x01\n\x18SnapshotStateDescription\x12+\n\x05state\x18\x01 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12\x14\n\x07\x65ntries\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x12\n\x05\x62ytes\x18\x03 \x01(\x04H\x01\x88\x01\x01\x42\n\n\x08_entriesB\x08\n\x06_bytes\"\x97\x01\n SnapshotOperatorStateDescription\x12\x33\n\x05state\x18\x01 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\x12\x14\n\x07\x65ntries\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x12\n\x05\x62ytes\x18\x03 \x01(\x04H\x01\x88\x01\x01\x42\n\n\x08_entriesB\x08\n\x06_bytes\"\xf1\x01\n\x13ReadSnapshotRequest\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\x14\n\x0coperator_uid\x18\x02 \x01(\t\x12\x12\n\nstate_name\x18\x03 \x01(\t\x12\x0c\n\x04keys\x18\x04 \x03(\x0c\x12\x11\n\tkeys_only\x18\x05 \x01(\x08\x12\x10\n\x08in_parts\x18\x06 \x01(\x08\x12.\n\x08\x64\x65\x63lared\x18\x07 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12?\n\x11\x64\x65\x63lared_operator\x18\x08 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"\xb6\x01\n\x14ReadSnapshotResponse\x12\x36\n\x10state_descriptor\x18\x01 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12(\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\x12<\n\x0eoperator_state\x18\x03 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"%\n\x15VerifySnapshotRequest\x12\x0c\n\x04path\x18\x01 \x01(\t\"\x87\x01\n\x16VerifySnapshotResponse\x12/\n\x07problem\x18\x01 \x01(\x0b\x32\x1c.holdfast.v1.SnapshotProblemH\x00\x12\x31\n\x08verified\x18\x02 \x01(\x0b\x32\x1d.holdfast.v1.SnapshotVerifiedH\x00\x42\t\n\x07\x66inding\"\x87\x01\n\x0fSnapshotProblem\x12\x0c\n\x04path\x18\x01 \x01(\t\x12)\n\x05\x66\x61ult\x18\x02 \x01(\x0e\x32\x1a.holdfast.v1.SnapshotFault\x12\x0e\n\x06\x64\x65tail\x18\x03 \x01(\t\x12\x14\n\x0coperator_uid\x18\x04 \x01(\t\x12\x15\n\rsubtask_index\x18\x05 \x01(\r\"B\n\x10SnapshotVerified\x12\r\n\x05\x66iles\x18\x01 \x01(\x04\x12\r\n\x05\x62ytes\x18\x02 \x01(\x04\x12\x10\n\x08problems\x18\x03 \x01(\r\"\xac\x01\n\x14WriteSnapshotRequest\x12+\n\x05\x62\x65gin\x18\x01 \x01(\x0b\x32\x1a.holdfast.v1.BeginSnapshotH\x00\x12/\n\x08operator\x18\x02 \x01(\x0b\x32\x1b.holdfast.v1.OperatorChangeH\x00\x12.\n\x07\x65ntries\x18\x03 \x01(\x0b\x32\x1b.holdfast.v1.EntriesOfStateH\x00\x42\x06\n\x04part\"B\n\rBeginSnapshot\x12\x11\n\tdirectory\x18\x01 \x01(\t\x12\x0c\n\x04\x62\x61se\x18\x02 \x01(\t\x12\x10\n\x08job_name\x18\x03 \x01(\t\"\x91\x02\n\x0eOperatorChange\x12\x14\n\x0coperator_uid\x18\x01 \x01(\t\x12\x0f\n\x07removed\x18\x02 \x01(\x08\x12,\n\x06states\x18\x03 \x03(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12=\n\x0foperator_states\x18\x04 \x03(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\x12\x16\n\x0eremoved_states\x18\x05 \x03(\t\x12(\n\tpositions\x18\x06 \x03(\x0b\x32\x15.holdfast.v1.Position\x12\x17\n\x0fmax_parallelism\x18\x07 \x01(\r\x12\x10\n\x08key_type\x18\x08 \x01(\t\"d\n\x0e\x45ntriesOfState\x12\x14\n\x0coperator_uid\x18\x01 \x01(\t\x12\x12\n\nstate_name\x18\x02 \x01(\t\x12(\n\x07\x65ntries\x18\x03 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\"%\n\x15WriteSnapshotResponse\x12\x0c\n\x04path\x18\x01 \x01(\t*\xbe\x01\n\rSnapshotFault\x12\x1e\n\x1aSNAPSHOT_FAULT_UNSPECIFIED\x10\x00\x12\x1a\n\x16SNAPSHOT_FAULT_MISSING\x10\x01\x12\x1c\n\x18SNAPSHOT_FAULT_TRUNCATED\x10\x02\x12\x1b\n\x17SNAPSHOT_FAULT_TOO_LONG\x10\x03\x12\x1a\n\x16SNAPSHOT_FAULT_FLIPPED\x10\x04\x12\x1a\n\x16SNAPSHOT_FAULT_FOREIGN\x10\x05\x32\xb4\x04\n\x0cStateService\x12\x38\n\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12;\n\x04Scan\x12\x18.holdfast.v1.ScanRequest\x1a\x19.holdfast.v1.ScanResponse\x12>\n\x05Query\x12\x19.holdfast.v1.QueryRequest\x1a\x1a.holdfast.v1.QueryResponse\x12_\n\x10\x44\x65scribeSnapshot\x12$.holdfast.v1.DescribeSnapshotRequest\x1a%.holdfast.v1.DescribeSnapshotResponse\x12U\n\x0cReadSnapshot\x12 .holdfast.v1.ReadSnapshotRequest\x1a!.holdfast.v1.ReadSnapshotResponse0\x01\x12[\n\x0eVerifySnapshot\x12\".holdfast.v1.VerifySnapshotRequest\x1a#.holdfast.v1.VerifySnapshotResponse0\x01\x12X\n\rWriteSnapshot\x12!.holdfast.v1.WriteSnapshotRequest\x1a\".holdfast.v1.WriteSnapshotResponse(\x01\x42>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3')
+DESCRIPTOR = _POOL.AddSerializedFile(b'\n\x17holdfast/v1/state.proto\x12\x0bholdfast.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\"]\n\rStateSelector\x12\x0b\n\x03job\x18\x01 \x01(\t\x12\x14\n\x0coperator_uid\x18\x02 \x01(\t\x12\x12\n\nstate_name\x18\x03 \x01(\t\x12\x15\n\rcheckpoint_id\x18\x04 \x01(\x04\"E\n\nGetRequest\x12)\n\x05state\x18\x01 \x01(\x0b\x32\x1a.holdfast.v1.StateSelector\x12\x0c\n\x04keys\x18\x02 \x03(\x0c\"\xbb\x01\n\x0bGetResponse\x12(\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x36\n\x10state_descriptor\x18\x03 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12<\n\x0eoperator_state\x18\x04 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"X\n\nStateEntry\x12\x0b\n\x03key\x18\x01 \x01(\x0c\x12\r\n\x05value\x18\x02 \x01(\x0c\x12\r\n\x05\x66ound\x18\x03 \x01(\x08\x12\x11\n\tkey_group\x18\x04 \x01(\r\x12\x0c\n\x04part\x18\x14 \x01(\x0c\"\x82\x01\n\x0bScanRequest\x12)\n\x05state\x18\x01 \x01(\x0b\x32\x1a.holdfast.v1.StateSelector\x12\x11\n\tpage_size\x18\x02 \x01(\r\x12\x12\n\npage_token\x18\x03 \x01(\x0c\x12\x11\n\tkeys_only\x18\x04 \x01(\x08\x12\x0e\n\x06\x64\x65\x63ode\x18\x05 \x01(\x08\"\xfe\x01\n\x0cScanResponse\x12(\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\x0c\x12\x0c\n\x04type\x18\x03 \x01(\t\x12\x36\n\x10state_descriptor\x18\x04 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12<\n\x0eoperator_state\x18\x05 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\x12\'\n\x07\x64\x65\x63oded\x18\x06 \x03(\x0b\x32\x16.google.protobuf.Value\"\xbc\x01\n\x0cQueryRequest\x12\x0b\n\x03job\x18\x01 \x01(\t\x12\x14\n\x0coperator_uid\x18\x02 \x01(\t\x12\x12\n\nstate_name\x18\x03 \x01(\t\x12\x0c\n\x04keys\x18\x04 \x03(\t\x12\x10\n\x08key_type\x18\x05 \x01(\t\x12\x14\n\x07map_key\x18\x06 \x01(\tH\x00\x88\x01\x01\x12\x0c\n\x04live\x18\x07 \x01(\x08\x12\x11\n\tpage_size\x18\x08 \x01(\r\x12\x12\n\npage_token\x18\t \x01(\tB\n\n\x08_map_key\"i\n\rQueryResponse\x12(\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x17.holdfast.v1.QueryEntry\x12\x15\n\rcheckpoint_id\x18\x02 \x01(\x04\x12\x17\n\x0fnext_page_token\x18\x03 \x01(\t\"O\n\nQueryEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05\x66ound\x18\x02 \x01(\x08\x12%\n\x05value\x18\x03 \x01(\x0b\x32\x16.google.protobuf.Value\"\'\n\x17\x44\x65scribeSnapshotRequest\x12\x0c\n\x04path\x18\x01 \x01(\t\"N\n\x18\x44\x65scribeSnapshotResponse\x12\x32\n\x08snapshot\x18\x01 \x01(\x0b\x32 .holdfast.v1.SnapshotDescription\"\x81\x03\n\x13SnapshotDescription\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\'\n\x04kind\x18\x02 \x01(\x0e\x32\x19.holdfast.v1.SnapshotKind\x12\x18\n\x10holdfast_version\x18\x03 \x01(\t\x12\x0e\n\x06job_id\x18\x04 \x01(\t\x12\x10\n\x08job_name\x18\x05 \x01(\t\x12\x15\n\rcheckpoint_id\x18\x06 \x01(\x04\x12\x14\n\x0ctimestamp_ms\x18\x07 \x01(\x03\x12;\n\toperators\x18\x08 \x03(\x0b\x32(.holdfast.v1.SnapshotOperatorDescription\x12\r\n\x05\x66iles\x18\t \x01(\x04\x12\x12\n\nfile_bytes\x18\n \x01(\x04\x12\x14\n\x0cinline_bytes\x18\x0b \x01(\x04\x12+\n\x05sinks\x18\x0c \x03(\x0b\x32\x1c.holdfast.v1.SinkDescription\x12\'\n\tkey_types\x18\r \x03(\x0b\x32\x14.holdfast.v1.KeyType\"\xaa\x02\n\x1bSnapshotOperatorDescription\x12\'\n\x08operator\x18\x01 \x01(\x0b\x32\x15.holdfast.v1.Operator\x12(\n\tpositions\x18\x02 \x03(\x0b\x32\x15.holdfast.v1.Position\x12\x39\n\x08subtasks\x18\x03 \x03(\x0b\x32\'.holdfast.v1.SnapshotSubtaskDescription\x12\x35\n\x06states\x18\x04 \x03(\x0b\x32%.holdfast.v1.SnapshotStateDescription\x12\x46\n\x0foperator_states\x18\x05 \x03(\x0b\x32-.holdfast.v1.SnapshotOperatorStateDescription\"\xbb\x01\n\x1aSnapshotSubtaskDescription\x12\r\n\x05index\x18\x01 \x01(\r\x12\x17\n\x0fkey_group_start\x18\x02 \x01(\r\x12\x15\n\rkey_group_end\x18\x03 \x01(\r\x12\x0f\n\x07\x66ormats\x18\x04 \x03(\t\x12\r\n\x05\x66iles\x18\x05 \x01(\x04\x12\x12\n\nfile_bytes\x18\x06 \x01(\x04\x12\x14\n\x0cshared_bytes\x18\x07 \x01(\x04\x12\x14\n\x0cinline_bytes\x18\x08 \x01(\x04\"\x87\x01\n\x18SnapshotStateDescription\x12+\n\x05state\x18\x01 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12\x14\n\x07\x65ntries\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x12\n\x05\x62ytes\x18\x03 \x01(\x04H\x01\x88\x01\x01\x42\n\n\x08_entriesB\x08\n\x06_bytes\"\x97\x01\n SnapshotOperatorStateDescription\x12\x33\n\x05state\x18\x01 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\x12\x14\n\x07\x65ntries\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x12\n\x05\x62ytes\x18\x03 \x01(\x04H\x01\x88\x01\x01\x42\n\n\x08_entriesB\x08\n\x06_bytes\"\xf1\x01\n\x13ReadSnapshotRequest\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\x14\n\x0coperator_uid\x18\x02 \x01(\t\x12\x12\n\nstate_name\x18\x03 \x01(\t\x12\x0c\n\x04keys\x18\x04 \x03(\x0c\x12\x11\n\tkeys_only\x18\x05 \x01(\x08\x12\x10\n\x08in_parts\x18\x06 \x01(\x08\x12.\n\x08\x64\x65\x63lared\x18\x07 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12?\n\x11\x64\x65\x63lared_operator\x18\x08 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"\xb6\x01\n\x14ReadSnapshotResponse\x12\x36\n\x10state_descriptor\x18\x01 \x01(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12(\n\x07\x65ntries\x18\x02 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\x12<\n\x0eoperator_state\x18\x03 \x01(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\"%\n\x15VerifySnapshotRequest\x12\x0c\n\x04path\x18\x01 \x01(\t\"\x87\x01\n\x16VerifySnapshotResponse\x12/\n\x07problem\x18\x01 \x01(\x0b\x32\x1c.holdfast.v1.SnapshotProblemH\x00\x12\x31\n\x08verified\x18\x02 \x01(\x0b\x32\x1d.holdfast.v1.SnapshotVerifiedH\x00\x42\t\n\x07\x66inding\"\x87\x01\n\x0fSnapshotProblem\x12\x0c\n\x04path\x18\x01 \x01(\t\x12)\n\x05\x66\x61ult\x18\x02 \x01(\x0e\x32\x1a.holdfast.v1.SnapshotFault\x12\x0e\n\x06\x64\x65tail\x18\x03 \x01(\t\x12\x14\n\x0coperator_uid\x18\x04 \x01(\t\x12\x15\n\rsubtask_index\x18\x05 \x01(\r\"B\n\x10SnapshotVerified\x12\r\n\x05\x66iles\x18\x01 \x01(\x04\x12\r\n\x05\x62ytes\x18\x02 \x01(\x04\x12\x10\n\x08problems\x18\x03 \x01(\r\"\xac\x01\n\x14WriteSnapshotRequest\x12+\n\x05\x62\x65gin\x18\x01 \x01(\x0b\x32\x1a.holdfast.v1.BeginSnapshotH\x00\x12/\n\x08operator\x18\x02 \x01(\x0b\x32\x1b.holdfast.v1.OperatorChangeH\x00\x12.\n\x07\x65ntries\x18\x03 \x01(\x0b\x32\x1b.holdfast.v1.EntriesOfStateH\x00\x42\x06\n\x04part\"B\n\rBeginSnapshot\x12\x11\n\tdirectory\x18\x01 \x01(\t\x12\x0c\n\x04\x62\x61se\x18\x02 \x01(\t\x12\x10\n\x08job_name\x18\x03 \x01(\t\"\x91\x02\n\x0eOperatorChange\x12\x14\n\x0coperator_uid\x18\x01 \x01(\t\x12\x0f\n\x07removed\x18\x02 \x01(\x08\x12,\n\x06states\x18\x03 \x03(\x0b\x32\x1c.holdfast.v1.StateDescriptor\x12=\n\x0foperator_states\x18\x04 \x03(\x0b\x32$.holdfast.v1.OperatorStateDescriptor\x12\x16\n\x0eremoved_states\x18\x05 \x03(\t\x12(\n\tpositions\x18\x06 \x03(\x0b\x32\x15.holdfast.v1.Position\x12\x17\n\x0fmax_parallelism\x18\x07 \x01(\r\x12\x10\n\x08key_type\x18\x08 \x01(\t\"d\n\x0e\x45ntriesOfState\x12\x14\n\x0coperator_uid\x18\x01 \x01(\t\x12\x12\n\nstate_name\x18\x02 \x01(\t\x12(\n\x07\x65ntries\x18\x03 \x03(\x0b\x32\x17.holdfast.v1.StateEntry\"%\n\x15WriteSnapshotResponse\x12\x0c\n\x04path\x18\x01 \x01(\t*\xbe\x01\n\rSnapshotFault\x12\x1e\n\x1aSNAPSHOT_FAULT_UNSPECIFIED\x10\x00\x12\x1a\n\x16SNAPSHOT_FAULT_MISSING\x10\x01\x12\x1c\n\x18SNAPSHOT_FAULT_TRUNCATED\x10\x02\x12\x1b\n\x17SNAPSHOT_FAULT_TOO_LONG\x10\x03\x12\x1a\n\x16SNAPSHOT_FAULT_FLIPPED\x10\x04\x12\x1a\n\x16SNAPSHOT_FAULT_FOREIGN\x10\x05\x32\xb4\x04\n\x0cStateService\x12\x38\n\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12;\n\x04Scan\x12\x18.holdfast.v1.ScanRequest\x1a\x19.holdfast.v1.ScanResponse\x12>\n\x05Query\x12\x19.holdfast.v1.QueryRequest\x1a\x1a.holdfast.v1.QueryResponse\x12_\n\x10\x44\x65scribeSnapshot\x12$.holdfast.v1.DescribeSnapshotRequest\x1a%.holdfast.v1.DescribeSnapshotResponse\x12U\n\x0cReadSnapshot\x12 .holdfast.v1.ReadSnapshotRequest\x1a!.holdfast.v1.ReadSnapshotResponse0\x01\x12[\n\x0eVerifySnapshot\x12\".holdfast.v1.VerifySnapshotRequest\x1a#.holdfast.v1.VerifySnapshotResponse0\x01\x12X\n\rWriteSnapshot\x12!.holdfast.v1.WriteSnapshotRequest\x1a\".holdfast.v1.WriteSnapshotResponse(\x01\x42>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -26,8 +26,8 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'holdfast._proto.state_pb2',
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1'
-  _globals['_SNAPSHOTFAULT']._serialized_start=4002
-  _globals['_SNAPSHOTFAULT']._serialized_end=4192
+  _globals['_SNAPSHOTFAULT']._serialized_start=4101
+  _globals['_SNAPSHOTFAULT']._serialized_end=4291
   _globals['_STATESELECTOR']._serialized_start=121
   _globals['_STATESELECTOR']._serialized_end=214
   _globals['_GETREQUEST']._serialized_start=216
@@ -36,52 +36,52 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_GETRESPONSE']._serialized_end=475
   _globals['_STATEENTRY']._serialized_start=477
   _globals['_STATEENTRY']._serialized_end=565
-  _globals['_SCANREQUEST']._serialized_start=567
-  _globals['_SCANREQUEST']._serialized_end=681
-  _globals['_SCANRESPONSE']._serialized_start=684
-  _globals['_SCANRESPONSE']._serialized_end=897
-  _globals['_QUERYREQUEST']._serialized_start=900
-  _globals['_QUERYREQUEST']._serialized_end=1088
-  _globals['_QUERYRESPONSE']._serialized_start=1090
-  _globals['_QUERYRESPONSE']._serialized_end=1195
-  _globals['_QUERYENTRY']._serialized_start=1197
-  _globals['_QUERYENTRY']._serialized_end=1276
-  _globals['_DESCRIBESNAPSHOTREQUEST']._serialized_start=1278
-  _globals['_DESCRIBESNAPSHOTREQUEST']._serialized_end=1317
-  _globals['_DESCRIBESNAPSHOTRESPONSE']._serialized_start=1319
-  _globals['_DESCRIBESNAPSHOTRESPONSE']._serialized_end=1397
-  _globals['_SNAPSHOTDESCRIPTION']._serialized_start=1400
-  _globals['_SNAPSHOTDESCRIPTION']._serialized_end=1744
-  _globals['_SNAPSHOTOPERATORDESCRIPTION']._serialized_start=1747
-  _globals['_SNAPSHOTOPERATORDESCRIPTION']._serialized_end=2045
-  _globals['_SNAPSHOTSUBTASKDESCRIPTION']._serialized_start=2048
-  _globals['_SNAPSHOTSUBTASKDESCRIPTION']._serialized_end=2235
-  _globals['_SNAPSHOTSTATEDESCRIPTION']._serialized_start=2238
-  _globals['_SNAPSHOTSTATEDESCRIPTION']._serialized_end=2373
-  _globals['_SNAPSHOTOPERATORSTATEDESCRIPTION']._serialized_start=2376
-  _globals['_SNAPSHOTOPERATORSTATEDESCRIPTION']._serialized_end=2527
-  _globals['_READSNAPSHOTREQUEST']._serialized_start=2530
-  _globals['_READSNAPSHOTREQUEST']._serialized_end=2771
-  _globals['_READSNAPSHOTRESPONSE']._serialized_start=2774
-  _globals['_READSNAPSHOTRESPONSE']._serialized_end=2956
-  _globals['_VERIFYSNAPSHOTREQUEST']._serialized_start=2958
-  _globals['_VERIFYSNAPSHOTREQUEST']._serialized_end=2995
-  _globals['_VERIFYSNAPSHOTRESPONSE']._serialized_start=2998
-  _globals['_VERIFYSNAPSHOTRESPONSE']._serialized_end=3133
-  _globals['_SNAPSHOTPROBLEM']._serialized_start=3136
-  _globals['_SNAPSHOTPROBLEM']._serialized_end=3271
-  _globals['_SNAPSHOTVERIFIED']._serialized_start=3273
-  _globals['_SNAPSHOTVERIFIED']._serialized_end=3339
-  _globals['_WRITESNAPSHOTREQUEST']._serialized_start=3342
-  _globals['_WRITESNAPSHOTREQUEST']._serialized_end=3514
-  _globals['_BEGINSNAPSHOT']._serialized_start=3516
-  _globals['_BEGINSNAPSHOT']._serialized_end=3582
-  _globals['_OPERATORCHANGE']._serialized_start=3585
-  _globals['_OPERATORCHANGE']._serialized_end=3858
-  _globals['_ENTRIESOFSTATE']._serialized_start=3860
-  _globals['_ENTRIESOFSTATE']._serialized_end=3960
-  _globals['_WRITESNAPSHOTRESPONSE']._serialized_start=3962
-  _globals['_WRITESNAPSHOTRESPONSE']._serialized_end=3999
-  _globals['_STATESERVICE']._serialized_start=4195
-  _globals['_STATESERVICE']._serialized_end=4759
+  _globals['_SCANREQUEST']._serialized_start=568
+  _globals['_SCANREQUEST']._serialized_end=698
+  _globals['_SCANRESPONSE']._serialized_start=701
+  _globals['_SCANRESPONSE']._serialized_end=955
+  _globals['_QUERYREQUEST']._serialized_start=958
+  _globals['_QUERYREQUEST']._serialized_end=1146
+  _globals['_QUERYRESPONSE']._serialized_start=1148
+  _globals['_QUERYRESPONSE']._serialized_end=1253
+  _globals['_QUERYENTRY']._serialized_start=1255
+  _globals['_QUERYENTRY']._serialized_end=1334
+  _globals['_DESCRIBESNAPSHOTREQUEST']._serialized_start=1336
+  _globals['_DESCRIBESNAPSHOTREQUEST']._serialized_end=1375
+  _globals['_DESCRIBESNAPSHOTRESPONSE']._serialized_start=1377
+  _globals['_DESCRIBESNAPSHOTRESPONSE']._serialized_end=1455
+  _globals['_SNAPSHOTDESCRIPTION']._serialized_start=1458
+  _globals['_SNAPSHOTDESCRIPTION']._serialized_end=1843
+  _globals['_SNAPSHOTOPERATORDESCRIPTION']._serialized_start=1846
+  _globals['_SNAPSHOTOPERATORDESCRIPTION']._serialized_end=2144
+  _globals['_SNAPSHOTSUBTASKDESCRIPTION']._serialized_start=2147
+  _globals['_SNAPSHOTSUBTASKDESCRIPTION']._serialized_end=2334
+  _globals['_SNAPSHOTSTATEDESCRIPTION']._serialized_start=2337
+  _globals['_SNAPSHOTSTATEDESCRIPTION']._serialized_end=2472
+  _globals['_SNAPSHOTOPERATORSTATEDESCRIPTION']._serialized_start=2475
+  _globals['_SNAPSHOTOPERATORSTATEDESCRIPTION']._serialized_end=2626
+  _globals['_READSNAPSHOTREQUEST']._serialized_start=2629
+  _globals['_READSNAPSHOTREQUEST']._serialized_end=2870
+  _globals['_READSNAPSHOTRESPONSE']._serialized_start=2873
+  _globals['_READSNAPSHOTRESPONSE']._serialized_end=3055
+  _globals['_VERIFYSNAPSHOTREQUEST']._serialized_start=3057
+  _globals['_VERIFYSNAPSHOTREQUEST']._serialized_end=3094
+  _globals['_VERIFYSNAPSHOTRESPONSE']._serialized_start=3097
+  _globals['_VERIFYSNAPSHOTRESPONSE']._serialized_end=3232
+  _globals['_SNAPSHOTPROBLEM']._serialized_start=3235
+  _globals['_SNAPSHOTPROBLEM']._serialized_end=3370
+  _globals['_SNAPSHOTVERIFIED']._serialized_start=3372
+  _globals['_SNAPSHOTVERIFIED']._serialized_end=3438
+  _globals['_WRITESNAPSHOTREQUEST']._serialized_start=3441
+  _globals['_WRITESNAPSHOTREQUEST']._serialized_end=3613
+  _globals['_BEGINSNAPSHOT']._serialized_start=3615
+  _globals['_BEGINSNAPSHOT']._serialized_end=3681
+  _globals['_OPERATORCHANGE']._serialized_start=3684
+  _globals['_OPERATORCHANGE']._serialized_end=3957
+  _globals['_ENTRIESOFSTATE']._serialized_start=3959
+  _globals['_ENTRIESOFSTATE']._serialized_end=4059
+  _globals['_WRITESNAPSHOTRESPONSE']._serialized_start=4061
+  _globals['_WRITESNAPSHOTRESPONSE']._serialized_end=4098
+  _globals['_STATESERVICE']._serialized_start=4294
+  _globals['_STATESERVICE']._serialized_end=4858
 # @@protoc_insertion_point(module_scope)

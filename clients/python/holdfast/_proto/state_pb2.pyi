@@ -72,30 +72,34 @@ class StateEntry(_message.Message):
     def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., found: _Optional[bool] = ..., key_group: _Optional[int] = ..., part: _Optional[bytes] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ("state", "page_size", "page_token", "keys_only")
+    __slots__ = ("state", "page_size", "page_token", "keys_only", "decode")
     STATE_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     KEYS_ONLY_FIELD_NUMBER: _ClassVar[int]
+    DECODE_FIELD_NUMBER: _ClassVar[int]
     state: StateSelector
     page_size: int
     page_token: bytes
     keys_only: bool
-    def __init__(self, state: _Optional[_Union[StateSelector, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[bytes] = ..., keys_only: _Optional[bool] = ...) -> None: ...
+    decode: bool
+    def __init__(self, state: _Optional[_Union[StateSelector, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[bytes] = ..., keys_only: _Optional[bool] = ..., decode: _Optional[bool] = ...) -> None: ...
 
 class ScanResponse(_message.Message):
-    __slots__ = ("entries", "next_page_token", "type", "state_descriptor", "operator_state")
+    __slots__ = ("entries", "next_page_token", "type", "state_descriptor", "operator_state", "decoded")
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     STATE_DESCRIPTOR_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_STATE_FIELD_NUMBER: _ClassVar[int]
+    DECODED_FIELD_NUMBER: _ClassVar[int]
     entries: _containers.RepeatedCompositeFieldContainer[StateEntry]
     next_page_token: bytes
     type: str
     state_descriptor: _job_pb2.StateDescriptor
     operator_state: _job_pb2.OperatorStateDescriptor
-    def __init__(self, entries: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., next_page_token: _Optional[bytes] = ..., type: _Optional[str] = ..., state_descriptor: _Optional[_Union[_job_pb2.StateDescriptor, _Mapping]] = ..., operator_state: _Optional[_Union[_job_pb2.OperatorStateDescriptor, _Mapping]] = ...) -> None: ...
+    decoded: _containers.RepeatedCompositeFieldContainer[_struct_pb2.Value]
+    def __init__(self, entries: _Optional[_Iterable[_Union[StateEntry, _Mapping]]] = ..., next_page_token: _Optional[bytes] = ..., type: _Optional[str] = ..., state_descriptor: _Optional[_Union[_job_pb2.StateDescriptor, _Mapping]] = ..., operator_state: _Optional[_Union[_job_pb2.OperatorStateDescriptor, _Mapping]] = ..., decoded: _Optional[_Iterable[_Union[_struct_pb2.Value, _Mapping]]] = ...) -> None: ...
 
 class QueryRequest(_message.Message):
     __slots__ = ("job", "operator_uid", "state_name", "keys", "key_type", "map_key", "live", "page_size", "page_token")
@@ -152,7 +156,7 @@ class DescribeSnapshotResponse(_message.Message):
     def __init__(self, snapshot: _Optional[_Union[SnapshotDescription, _Mapping]] = ...) -> None: ...
 
 class SnapshotDescription(_message.Message):
-    __slots__ = ("path", "kind", "holdfast_version", "job_id", "job_name", "checkpoint_id", "timestamp_ms", "operators", "files", "file_bytes", "inline_bytes", "sinks")
+    __slots__ = ("path", "kind", "holdfast_version", "job_id", "job_name", "checkpoint_id", "timestamp_ms", "operators", "files", "file_bytes", "inline_bytes", "sinks", "key_types")
     PATH_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     HOLDFAST_VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -165,6 +169,7 @@ class SnapshotDescription(_message.Message):
     FILE_BYTES_FIELD_NUMBER: _ClassVar[int]
     INLINE_BYTES_FIELD_NUMBER: _ClassVar[int]
     SINKS_FIELD_NUMBER: _ClassVar[int]
+    KEY_TYPES_FIELD_NUMBER: _ClassVar[int]
     path: str
     kind: _metadata_pb2.SnapshotKind
     holdfast_version: str
@@ -177,7 +182,8 @@ class SnapshotDescription(_message.Message):
     file_bytes: int
     inline_bytes: int
     sinks: _containers.RepeatedCompositeFieldContainer[_job_pb2.SinkDescription]
-    def __init__(self, path: _Optional[str] = ..., kind: _Optional[_Union[_metadata_pb2.SnapshotKind, str]] = ..., holdfast_version: _Optional[str] = ..., job_id: _Optional[str] = ..., job_name: _Optional[str] = ..., checkpoint_id: _Optional[int] = ..., timestamp_ms: _Optional[int] = ..., operators: _Optional[_Iterable[_Union[SnapshotOperatorDescription, _Mapping]]] = ..., files: _Optional[int] = ..., file_bytes: _Optional[int] = ..., inline_bytes: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[_job_pb2.SinkDescription, _Mapping]]] = ...) -> None: ...
+    key_types: _containers.RepeatedCompositeFieldContainer[_job_pb2.KeyType]
+    def __init__(self, path: _Optional[str] = ..., kind: _Optional[_Union[_metadata_pb2.SnapshotKind, str]] = ..., holdfast_version: _Optional[str] = ..., job_id: _Optional[str] = ..., job_name: _Optional[str] = ..., checkpoint_id: _Optional[int] = ..., timestamp_ms: _Optional[int] = ..., operators: _Optional[_Iterable[_Union[SnapshotOperatorDescription, _Mapping]]] = ..., files: _Optional[int] = ..., file_bytes: _Optional[int] = ..., inline_bytes: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[_job_pb2.SinkDescription, _Mapping]]] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ...) -> None: ...
 
 class SnapshotOperatorDescription(_message.Message):
     __slots__ = ("operator", "positions", "subtasks", "states", "operator_states")

@@ -135,9 +135,13 @@ func (j *listedJob) lookCloser(ctx context.Context, c *connect.Cluster) {
 // writeJobs lists those that go on before those that have ended, of which the newest is
 // the first.
 func (a *Commands) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
-	t := render.Table{Header: []string{"NAME", "STATUS", "SUBTASKS", "CHECKPOINT", "RESTARTS", "CREATED", "JOB ID"}, Spare: []string{"RESTARTS", "CHECKPOINT"}}
+	t := render.Table{
+		Header: []string{"NAME", "STATUS", "SUBTASKS", "CHECKPOINT", "RESTARTS", "CREATED", "JOB ID", "RECORDS/S", "LAG", "DROPPED"},
+		Spare:  []string{"DROPPED", "RESTARTS", "CHECKPOINT", "CREATED"},
+	}
 	add := func(j listedJob) {
-		t.Add(j.Name, j.shown, fmt.Sprintf("%d/%d", j.SubtasksRunning, j.Subtasks), j.LatestCompletedCheckpoint, j.restarts, render.Minute(j.CreatedMs), j.JobID)
+		t.Add(j.Name, j.shown, fmt.Sprintf("%d/%d", j.SubtasksRunning, j.Subtasks), j.LatestCompletedCheckpoint, j.restarts, render.Minute(j.CreatedMs), j.JobID,
+			figure("%.1f", j.RecordsPerSecond), figure("%d", j.Lag), j.Count())
 	}
 	list = newestOfEach(list)
 	waiting, hidden := false, 0
@@ -185,6 +189,14 @@ func (a *Commands) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", strings.Join(notes, "\n"))
 	return err
+}
+
+// figure formats a number that may be unknown.
+func figure[N int64 | float64](format string, n *N) string {
+	if n == nil {
+		return "-"
+	}
+	return fmt.Sprintf(format, *n)
 }
 
 // newestOfEach leaves out the earlier jobs of a name that has been used again.

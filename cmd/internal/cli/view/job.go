@@ -3,6 +3,7 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -27,17 +28,22 @@ type Job struct {
 	CheckpointsHeld string `json:"checkpoints_held,omitempty"`
 	Generation      uint32 `json:"generation,omitempty"`
 	Release         string `json:"release,omitempty"`
+	// RecordsPerSecond and Lag are those of the sources. Only a list has them.
+	RecordsPerSecond *float64 `json:"records_per_second,omitempty"`
+	Lag              *int64   `json:"lag,omitempty"`
 	Dropped
 }
 
 // JobOf converts the summary of a job.
 func JobOf(j *holdfastv1.JobSummary) Job {
+	j = cmp.Or(j, &holdfastv1.JobSummary{})
 	return Job{
 		JobID: j.GetJobId(), Name: j.GetName(), Status: StatusName(j.GetStatus()),
 		CreatedMs: j.GetCreatedMs(), EndedMs: j.GetEndedMs(),
 		Subtasks: j.GetSubtasks(), SubtasksRunning: j.GetSubtasksRunning(),
 		LatestCompletedCheckpoint: j.GetLatestCompletedCheckpoint(), Restarts: j.GetRestarts(),
 		CheckpointsHeld: j.GetCheckpointsHeld(), Generation: j.GetGeneration(), Release: j.GetRelease(),
+		RecordsPerSecond: j.RecordsPerSecond, Lag: j.Lag,
 		Dropped: Dropped{j.GetLate(), j.GetSkipped(), j.GetDeadLettered()},
 	}
 }

@@ -1,0 +1,89 @@
+package history
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// copyWait bounds the copying from one voter in one step. The next step continues it.
+const copyWait = 2 * time.Second
+
+// Leader knows the flow of jobs while this node leads.
+type Leader interface {
+	Leads() bool
+	DescribeFlow(*coordinator.Machine, *holdfastv1.JobDescription)
+}
+
+// Record adds a frame at each step while this node leads, until ctx ends.
+func (s *Store) Record(ctx context.Context, node *link.Node, leader Leader) {
+	eachStep(ctx, func() {
+		now := node.Now()
+		f := &internalv1.HistoryFrame{TimeMs: now.UnixMilli(), Jobs: map[string]*holdfastv1.JobSample{}}
+		var jobs []*holdfastv1.JobSummary
+		if leader.Leads() {
+			node.Read(func(m *coordinator.Machine, _ *keyed.Store) { jobs = m.Summaries() })
+		}
+		for _, job := range slices.DeleteFunc(jobs, func(j *holdfastv1.JobSummary) bool { return coordinator.Ended(j.Status) }) {
+			node.Read(func(m *coordinator.Machine, _ *keyed.Store) { // one job at a time, so that the log is not held up
+				if d := m.Describe(job.JobId); d != nil {
+					leader.DescribeFlow(m, d)
+					f.Jobs[job.Name] = sampleOf(d, now)
+				}
+			})
+		}
+		s.add(f, now)
+	})
+}
+
+// Follow copies the frames of the other voters at each step, until ctx ends.
+func (s *Store) Follow(ctx context.Context, node *link.Node) {
+	copied := map[string]int64{}
+	eachStep(ctx, func() {
+		for _, member := range node.Members() {
+			if !member.Voter || member.ID == node.ID() {
+				continue
+			}
+			if peer, err := node.Peer(member.ID); err == nil {
+				copied[member.ID] = s.copyFrom(ctx, peer, copied[member.ID], node.Now())
+			}
+		}
+	})
+}
+
+// copyFrom adds the frames that a voter has after a time, and returns the time of the last one.
+func (s *Store) copyFrom(ctx context.Context, peer internalv1.PeerServiceClient, afterMs int64, now time.Time) int64 {
+	ctx, cancel := context.WithTimeout(ctx, copyWait)
+	defer cancel()
+	for more := true; more; {
+		answer, err := peer.CopyHistory(ctx, &internalv1.CopyHistoryRequest{AfterMs: afterMs})
+		if err != nil {
+			break // the voter is down, or of an earlier release
+		}
+		for _, f := range answer.Frames {
+			s.add(f, now)
+			afterMs = f.TimeMs
+		}
+		more = answer.More
+	}
+	return afterMs
+}
+
+func eachStep(ctx context.Context, do func()) {
+	tick := time.NewTicker(Step)
+	defer tick.Stop()
+	for {
+		do()
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
