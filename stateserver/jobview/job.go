@@ -17,6 +17,7 @@ type Graph []*Chain
 // Chain is a group of operators that run in the same subtasks. Flink calls it a vertex.
 type Chain struct {
 	Operators []*holdfastv1.Operator
+	Shown     []*holdfastv1.Operator // without helpers; never empty
 	Subtasks  []*holdfastv1.SubtaskDescription
 	Inputs    []*Edge
 	Outputs   int // the number of edges that leave the chain
@@ -52,6 +53,7 @@ func Of(d *holdfastv1.JobDescription) (g Graph) {
 			c.add(s)
 		}
 	}
+	g.fold()
 	return g
 }
 

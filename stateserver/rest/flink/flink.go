@@ -75,12 +75,12 @@ func New(conn grpc.ClientConnInterface) *API {
 		"GET /jobs/{job}/resource-requirements": a.ofJob(requirements),
 		"PUT /jobs/{job}/resource-requirements": a.ofJob(a.setRequirements),
 
-		ofVertex:                                 a.ofVertex(vertexDetails),
+		ofVertex:                                 a.ofSubtasks(vertexDetails),
 		ofVertex + "/backpressure":               a.ofVertex(backPressure),
 		ofVertex + "/watermarks":                 a.ofVertex(watermarks),
-		ofVertex + "/metrics":                    a.ofVertex(vertexMetrics),
-		ofVertex + "/subtasks/metrics":           a.ofVertex(aggregatedMetrics),
-		ofVertex + "/subtasks/{subtask}/metrics": a.ofVertex(subtaskMetrics),
+		ofVertex + "/metrics":                    a.ofSubtasks(vertexMetrics),
+		ofVertex + "/subtasks/metrics":           a.ofSubtasks(aggregatedMetrics),
+		ofVertex + "/subtasks/{subtask}/metrics": a.ofSubtasks(subtaskMetrics),
 		"/":                                      notServed,
 	} {
 		a.handle(pattern, http.StatusOK, h)

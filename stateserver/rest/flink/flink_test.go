@@ -32,6 +32,7 @@ var answers = map[string]string{
 			operators {uid: "count" parallelism: 2 max_parallelism: 4 inputs {operator_uid: "map" partitioning: PARTITIONING_HASH}}
 		}
 		standby_slots: 5
+		totals {operator_uid: "in" records_in: 90 records_out: 80} totals {operator_uid: "map" records_in: 80 records_out: 70}
 		subtasks {operator_uid: "in" status: SUBTASK_STATUS_RUNNING process_id: "p" positions {next_offset: 3 high_watermark: 10} positions {next_offset: 1}
 			flow {records_in_per_second: 10 busy_ms_per_second: 300 idle_ms_per_second: 100 backpressured_ms_per_second: 600 watermark_ms: 1700000000001}}
 		subtasks {operator_uid: "in" index: 1 status: SUBTASK_STATUS_RUNNING process_id: "q" flow {records_in_per_second: 30 backpressured_ms_per_second: 100}}
@@ -44,7 +45,8 @@ var answers = map[string]string{
 		checkpoints {id: 6 status: CHECKPOINT_STATUS_COMPLETED kind: CHECKPOINT_KIND_SAVEPOINT}
 		checkpoints {id: 5 status: CHECKPOINT_STATUS_ABORTED reason {message: "expired"}}
 		checkpoints {id: 4 status: CHECKPOINT_STATUS_COMPLETED triggered_ms: 100 ended_ms: 130 external_path: "s3://b/chk-4" retained: true
-			acks {state_bytes: 10 uploaded_bytes: 3} acks {state_bytes: 20 flushed_bytes: 4}}
+			acks {state_bytes: 10 uploaded_bytes: 3 operator_uid: "in" totals {operator_uid: "in" records_in: 9} totals {operator_uid: "map" records_out: 7}}
+			acks {state_bytes: 20 flushed_bytes: 4}}
 		checkpoints {id: 3 status: CHECKPOINT_STATUS_COMPLETED kind: CHECKPOINT_KIND_SAVEPOINT savepoint_path: "s3://b/sp" triggered_ms: 10 ended_ms: 20}
 		counts {triggered: 6 completed: 5 aborted: 1}
 		summary {end_to_end_ms {count: 5 min: 1 max: 90 sum: 200}}`,
@@ -183,7 +185,7 @@ func TestRequests_WrongOnesChangeNothing(t *testing.T) {
 		{"GET /jobs/j/vertices/IN/subtasks/metrics?agg=median", "", "avg, max, min, skew, sum"},
 		{"GET /jobs/j/vertices/IN/subtasks/2/metrics", "", "0 to 1"},
 	} {
-		if code, text := ask(a, c[0], c[1]); code/100 != 4 || !strings.Contains(text, c[2]) || !strings.HasPrefix(n.last, "Describe{") {
+		if code, text := ask(a, c[0], c[1]); code/100 != 4 || !strings.Contains(text, c[2]) || !strings.HasPrefix(n.last, "Describe{") && !strings.HasPrefix(n.last, "ListCheckpoints{") {
 			t.Errorf("%s %.200s: %d %s after %s; want %s", c[0], c[1], code, text, n.last, c[2])
 		}
 	}
@@ -207,5 +209,20 @@ func TestTriggers_AreBounded(t *testing.T) {
 	}
 	if len(all.ours) != maxTriggers || all.resolve(chosenID{"j", "0"}) != "0" || all.resolve(chosenID{"j", "1"}) != "ours" || all.resolve(chosenID{"other", "1"}) != "1" {
 		t.Errorf("%d are remembered", len(all.ours))
+	}
+}
+
+func TestTotals_OfVerticesAndSubtasks(t *testing.T) {
+	for path, wanted := range map[string][]string{
+		"":             {`"read-records":90,"read-records-complete":true`, `"write-records":70,`, `"read-records":0,"read-records-complete":false`},
+		"/vertices/IN": {`"read-records":9,"read-records-complete":true`, `"write-records":7,`},
+		"/vertices/IN/subtasks/0/metrics?get=numRecordsOut": {`"value":"7"`},
+	} {
+		_, body := ask(New(&node{}), "GET /jobs/"+jobID+path, "")
+		for _, want := range wanted {
+			if !strings.Contains(body, want) {
+				t.Errorf("%s lacks %s: %s", path, want, body)
+			}
+		}
 	}
 }

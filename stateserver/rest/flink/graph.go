@@ -25,12 +25,14 @@ type job struct {
 type vertex struct {
 	id string
 	*jobview.Chain
+	// records are those of the subtasks, by index. ofSubtasks sets them.
+	records map[uint32]records
 }
 
 func newJob(d *holdfastv1.JobDescription) *job {
 	j := &job{JobDescription: d, vertexOf: map[string]*vertex{}}
 	for _, c := range jobview.Of(d) {
-		v := &vertex{hexID(c.UID()), c}
+		v := &vertex{id: hexID(c.UID()), Chain: c}
 		j.vertices = append(j.vertices, v)
 		for _, o := range c.Operators {
 			j.vertexOf[o.Uid] = v

@@ -63,22 +63,13 @@ func (v *vertex) state() string {
 	return created
 }
 
-// noTotals returns the counters of a vertex or a subtask. Nodes know rates, and no totals since the start.
-func noTotals() object {
-	return object{
-		"read-bytes": 0, "read-bytes-complete": false, "write-bytes": 0, "write-bytes-complete": false,
-		"read-records": 0, "read-records-complete": false, "write-records": 0, "write-records-complete": false,
-		"accumulated-backpressured-time": 0, "accumulated-idle-time": 0, "accumulated-busy-time": 0,
-	}
-}
-
 func jobDetails(_ *http.Request, j *job) (any, error) {
 	s, vertices, counts := j.Summary, []object{}, countStates(nil)
 	for _, v := range j.vertices {
 		counts[v.state()]++
 		vertices = append(vertices, withTimes(s, object{
 			"id": v.id, "slotSharingGroupId": v.id, "name": v.name(), "maxParallelism": v.maxParallelism(), "parallelism": v.head().Parallelism,
-			"status": v.state(), "tasks": countStates(v.Subtasks), "metrics": noTotals(),
+			"status": v.state(), "tasks": countStates(v.Subtasks), "metrics": j.recordsOf(v, j.Totals).ioMetrics(),
 		}))
 	}
 	return withTimes(s, object{
@@ -132,7 +123,7 @@ func vertexDetails(_ *http.Request, j *job, v *vertex) (any, error) {
 	for _, s := range v.Subtasks {
 		subtasks = append(subtasks, withTimes(j.Summary, object{
 			"subtask": s.Index, "status": taskState(s), "attempt": j.Summary.Restarts, "endpoint": cmp.Or(s.NodeName, "(unassigned)"),
-			"taskmanager-id": cmp.Or(s.ProcessId, "(unassigned)"), "metrics": noTotals(),
+			"taskmanager-id": cmp.Or(s.ProcessId, "(unassigned)"), "metrics": v.records[s.Index].ioMetrics(),
 			"status-duration": object{created: unknown, scheduled: unknown, "DEPLOYING": unknown, "INITIALIZING": unknown, running: unknown},
 		}))
 	}

@@ -25,8 +25,11 @@ func set[N uint32 | int64 | float64](m metrics, name string, value *N) {
 	}
 }
 
-func metricsOf(s *holdfastv1.SubtaskDescription) metrics {
+func (v *vertex) metricsOf(s *holdfastv1.SubtaskDescription) metrics {
 	m := metrics{}
+	if n := v.records[s.Index]; n.known {
+		m["numRecordsIn"], m["numRecordsOut"] = float64(n.read), float64(n.written)
+	}
 	set(m, "pendingRecords", jobview.FlowOf(s).Lag)
 	if f := s.Flow; f != nil {
 		m["numRecordsInPerSecond"], m["numLateRecordsDropped"] = f.RecordsInPerSecond, float64(f.LateRecords)
@@ -91,7 +94,7 @@ func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
 func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	all := metrics{}
 	for _, s := range v.Subtasks {
-		for name, value := range metricsOf(s) {
+		for name, value := range v.metricsOf(s) {
 			all[fmt.Sprintf("%d.%s", s.Index, name)] = value
 		}
 	}
@@ -101,7 +104,7 @@ func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 func subtaskMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	for _, s := range v.Subtasks {
 		if fmt.Sprint(s.Index) == r.PathValue("subtask") {
-			return answer(r, metricsOf(s), asText), nil
+			return answer(r, v.metricsOf(s), asText), nil
 		}
 	}
 	return nil, notFound("the vertex has the subtasks 0 to %d, not %q", len(v.Subtasks)-1, shown(r.PathValue("subtask")))
@@ -150,7 +153,7 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	}
 	all := map[string][]float64{}
 	for _, s := range chosen {
-		for name, value := range metricsOf(s) {
+		for name, value := range v.metricsOf(s) {
 			all[name] = append(all[name], value)
 		}
 	}

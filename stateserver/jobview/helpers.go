@@ -1,0 +1,45 @@
+package jobview
+
+import (
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// IsDeadLetterSink reports whether a client has added an operator to take dead letters. Clients name it after its input.
+func IsDeadLetterSink(o *holdfastv1.Operator) bool {
+	name, found := strings.CutSuffix(o.GetUid(), "-dead-letters")
+	return found && o.Sink != nil && len(o.Inputs) == 1 && (strings.HasPrefix(name, o.Inputs[0].OperatorUid) || strings.HasSuffix(name, "-own"))
+}
+
+// IsHelper reports whether a client has added an operator by itself: a sink for dead letters, or the deserializer of a source that
+// runs on the nodes.
+func (g Graph) IsHelper(o *holdfastv1.Operator) bool {
+	source, found := strings.CutSuffix(o.GetUid(), "-records")
+	if found && len(o.Inputs) == 1 && o.Inputs[0].OperatorUid == source && len(o.States) == 0 && o.Sink == nil {
+		return g.Operator(source).GetSource() != nil && g.ChainOf(source) != g.ChainOf(o.Uid)
+	}
+	return IsDeadLetterSink(o)
+}
+
+// Operator returns the operator with a uid, or nil.
+func (g Graph) Operator(uid string) *holdfastv1.Operator {
+	for _, c := range g {
+		for _, o := range c.Operators {
+			if o.GetUid() == uid {
+				return o
+			}
+		}
+	}
+	return nil
+}
+
+// fold sets the operators that each chain shows.
+func (g Graph) fold() {
+	for _, c := range g {
+		if c.Shown = slices.DeleteFunc(slices.Clone(c.Operators), g.IsHelper); len(c.Shown) == 0 {
+			c.Shown = c.Operators[:1]
+		}
+	}
+}
