@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/cluster"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/job"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/letters"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/run"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/sink"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/state"
@@ -52,6 +53,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(runs.Run(), jobs.List(), jobs.Describe(), runs.Logs(), jobs.Stop(), jobs.Cancel(), jobs.Restore(), jobs.Resume())
 	root.AddCommand(jobs.Rescale(), jobs.Rollback(), jobs.Lock(false), jobs.Lock(true), jobs.Checkpoint(), jobs.Checkpoints(), sinks.Sink())
 	root.AddCommand(states.State(), jobs.Savepoint(), jobs.Seek(), states.Diff(), states.Verify())
+	root.AddCommand((&letters.Commands{App: a.App}).DeadLetters())
 	root.AddCommand(rights.Whoami(), rights.Rules(), rights.Quota(), rights.Token(), rights.Certificate())
 	root.AddCommand(a.configCommand(), a.contextCommand(), a.benchCommand(), a.completionCommand(), a.versionCommand())
 	addHelp(root)

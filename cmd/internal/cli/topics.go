@@ -86,8 +86,8 @@ const environmentHelp = `A flag takes precedence over a variable.
                            there once all of them are ready
 
 With -o json, results are JSON on stdout: one value, or one on each line with --watch and
-from run, demo, diff and state scan. Fields are only ever added. Progress and errors are on
-stderr.`
+from run, demo, diff, state scan and dead-letters list. Fields are only ever added. Progress
+and errors are on stderr.`
 
 // addHelp adds the command help, and its topics.
 func addHelp(root *cobra.Command) {

@@ -1,0 +1,108 @@
+// Package letters has the command dead-letters.
+package letters
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/deadletters"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Commands builds the commands of this package.
+type Commands struct{ *core.App }
+
+// DeadLetters returns `holdfast dead-letters`.
+func (a *Commands) DeadLetters() *cobra.Command {
+	cmd := a.ParentCommand("dead-letters", core.GroupJobs, "List the dead letters of a job, and replay them",
+		"  holdfast dead-letters list shop\n  holdfast dead-letters replay shop")
+	cmd.AddCommand(a.listCommand(), a.replayCommand())
+	return cmd
+}
+
+// withLetters adds the flags that select letters to a command, and makes it call run with the letters of its job.
+func (a *Commands) withLetters(cmd *cobra.Command, o *deadletters.Options, run func(context.Context, *deadletters.Job) error) *cobra.Command {
+	cmd.Args, cmd.ValidArgsFunction = core.Exactly("JOB"), a.CompleteJobs(core.AnyJob, nil)
+	cmd.Flags().StringVar(&o.Operator, "operator", "", "only the letters of the operator with this `uid`")
+	cmd.Flags().StringVar(&o.Topic, "topic", "", "only the letters in this dead-letter `topic`")
+	config := cmd.Flags().String("kafka-config", "", "a `file` with bootstrap.servers and the TLS and SASL properties for Kafka, as NAME=VALUE lines")
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) (err error) {
+		if o.Properties, err = readProperties(*config); err != nil {
+			return err
+		}
+		var d *holdfastv1.JobDescription
+		if err := a.WithCluster("asking for the job", func(c *connect.Cluster) (err error) {
+			d, err = jobs.Describe(ctx, c, args[0])
+			return err
+		}); err != nil {
+			return err
+		}
+		job, err := deadletters.Of(d, *o)
+		if err != nil {
+			return err
+		}
+		for _, place := range job.Elsewhere {
+			a.Note("the job also writes dead letters as rows to %q, which this command does not read", place)
+		}
+		return run(ctx, job)
+	})
+	return cmd
+}
+
+// readProperties returns nil if path is empty. Its errors quote no line, because that may have a password.
+func readProperties(path string) (map[string]string, error) {
+	if path == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, exit.Errorf(exit.Usage, "--kafka-config: %w", err)
+	}
+	properties := map[string]string{}
+	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		name, value, found := strings.Cut(line, "=")
+		if !found {
+			return nil, exit.Errorf(exit.Usage, "line %d of %s must be NAME=VALUE", i+1, path)
+		}
+		properties[strings.TrimSpace(name)] = strings.TrimSpace(value)
+	}
+	return properties, nil
+}
+
+// tally counts letters by their status, and those that stay by the reason.
+type tally struct {
+	statuses map[deadletters.Status]int
+	reasons  map[string]int
+}
+
+func newTally() tally { return tally{map[deadletters.Status]int{}, map[string]int{}} }
+
+func (t tally) add(l deadletters.Letter) {
+	if t.statuses[l.Status]++; l.Reason != "" {
+		t.reasons[fmt.Sprintf("%s: %s", l.Status, l.Reason)]++
+	}
+}
+
+// write prints the counts. ready says what has become of the letters that were ready.
+func (t tally) write(w io.Writer, ready string) error {
+	text := fmt.Sprintf("%d %s, %d replayed earlier\n", t.statuses[deadletters.Ready], ready, t.statuses[deadletters.Replayed])
+	for _, reason := range slices.Sorted(maps.Keys(t.reasons)) {
+		text += fmt.Sprintf("%d %s\n", t.reasons[reason], reason)
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}

@@ -1,0 +1,90 @@
+// Package deadletters reads the dead letters of a job from Kafka, and replays them. See DESIGN.md.
+package deadletters
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	headerPrefix = "__holdfast.errors."
+	// replayHeader marks a replayed record. Its value is the name of the job.
+	replayHeader = "__holdfast.replay"
+)
+
+// Status says what a replay does with a letter.
+type Status string
+
+// The statuses of letters.
+const (
+	Ready        Status = "ready"
+	Replayed     Status = "replayed"
+	Held         Status = "held"         // it needs a decision or a checkpoint first
+	Unreplayable Status = "unreplayable" // it has no record of a Kafka source
+)
+
+// Letter is a dead letter.
+type Letter struct {
+	*kgo.Record
+	Status Status
+	// Reason says why the letter is held or unreplayable.
+	Reason string
+}
+
+// Header returns one of the headers that describe the failure, or "".
+func (l Letter) Header(name string) string {
+	for _, h := range l.Headers {
+		if h.Key == headerPrefix+name {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
+// Unit returns what has failed. Earlier releases did not say it.
+func (l Letter) Unit() string { return cmp.Or(l.Header("unit"), "record") }
+
+// Place is the position of a record in Kafka.
+type Place struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+func (p Place) String() string { return fmt.Sprintf("%s[%d]@%d", p.Topic, p.Partition, p.Offset) }
+
+// Origin returns where the failed record was read, or nil if the letter does not say.
+func (l Letter) Origin() *Place {
+	partition, err := strconv.ParseUint(l.Header("partition"), 10, 31)
+	offset, offsetErr := strconv.ParseUint(l.Header("offset"), 10, 63)
+	if err != nil || offsetErr != nil || l.Header("topic") == "" {
+		return nil
+	}
+	return &Place{l.Header("topic"), int32(partition), int64(offset)}
+}
+
+// digest identifies a failed record, also in a topic that was deleted and created again.
+type digest [16]byte
+
+func (l Letter) digest() digest {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %d %x %x", l.Header("job"), l.Origin(), l.Timestamp.UnixMilli(), l.Key, l.Value))
+	return digest(sum[:])
+}
+
+// original returns the failed record, addressed to its own partition, or by its key to another topic.
+func (l Letter) original(to string) *kgo.Record {
+	from := l.Origin()
+	r := &kgo.Record{Topic: cmp.Or(to, from.Topic), Partition: from.Partition, Key: l.Key, Value: l.Value, Timestamp: l.Timestamp}
+	if r.Topic != from.Topic {
+		r.Partition = -1
+	}
+	r.Headers = slices.DeleteFunc(slices.Clone(l.Headers), func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, headerPrefix) || h.Key == replayHeader })
+	r.Headers = append(r.Headers, kgo.RecordHeader{Key: replayHeader, Value: []byte(l.Header("job"))})
+	return r
+}

@@ -1,0 +1,147 @@
+package deadletters
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+)
+
+const (
+	// kafkaWait bounds each exchange with Kafka.
+	kafkaWait = 30 * time.Second
+	// maxDigests bounds the records that are remembered for one topic.
+	maxDigests = 5_000_000
+)
+
+func (t topic) receipts() string { return t.name + ".replayed" }
+
+// Each calls visit for each selected letter, in the order of each partition. It leaves out further letters of the same record.
+func (j *Job) Each(ctx context.Context, visit func(Letter) error) error {
+	return j.eachTopic(func(t topic) error { return j.read(ctx, t, visit) })
+}
+
+func (j *Job) eachTopic(do func(topic) error) error {
+	for _, t := range j.topics {
+		if err := do(t); err != nil {
+			return fmt.Errorf("the dead letters in topic %q at %q: %w", t.name, j.properties(t)[bootstrapServers], err)
+		}
+	}
+	return nil
+}
+
+func (j *Job) properties(t topic) map[string]string {
+	p := map[string]string{bootstrapServers: t.brokers}
+	maps.Copy(p, j.Properties)
+	return p
+}
+
+func (j *Job) read(ctx context.Context, t topic, visit func(Letter) error) error {
+	replayed, seen := map[digest]bool{}, map[digest]bool{}
+	err := consume(ctx, j.properties(t), t.receipts(), func(r *kgo.Record) error {
+		if d, err := hex.DecodeString(string(r.Key)); err == nil && len(d) == len(digest{}) {
+			return remember(replayed, digest(d))
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return consume(ctx, j.properties(t), t.name, func(r *kgo.Record) error {
+		l := Letter{Record: r, Status: Unreplayable}
+		if l.Header("job") != j.name() || j.Operator != "" && l.Header("operator") != j.Operator {
+			return nil
+		}
+		if l.Reason = unreplayable(l); l.Reason != "" {
+			return visit(l)
+		}
+		d := l.digest()
+		if seen[d] {
+			return nil
+		}
+		if replayed[d] {
+			l.Status = Replayed
+		} else if l.Status, l.Reason = Ready, j.held(l, t); l.Reason != "" {
+			l.Status = Held
+		}
+		return cmp.Or(remember(seen, d), visit(l))
+	})
+}
+
+func remember(set map[digest]bool, d digest) error {
+	if set[d] = true; len(set) > maxDigests {
+		return fmt.Errorf("there are more than %d letters or receipts; give the job a new dead-letter topic", maxDigests)
+	}
+	return nil
+}
+
+// consume visits the committed records that a topic has now. A topic that does not exist has none.
+func consume(ctx context.Context, properties map[string]string, topic string, visit func(*kgo.Record) error) error {
+	opts, _, err := kafkaconf.Consumer(properties)
+	if err != nil {
+		return err
+	}
+	// Control records show that the end is reached if the last offset is that of a transaction's marker.
+	client, err := kgo.NewClient(append(opts, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ends, err := endOffsets(ctx, kadm.NewClient(client), topic)
+	for err == nil && len(ends) > 0 {
+		err = poll(ctx, client, ends, visit)
+	}
+	return err
+}
+
+// poll visits the next records, and removes from ends the partitions that are read to their end.
+func poll(ctx context.Context, client *kgo.Client, ends map[int32]int64, visit func(*kgo.Record) error) error {
+	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
+	defer cancel()
+	fetches := client.PollFetches(ctx)
+	if err := fetches.Err(); err != nil {
+		return fmt.Errorf("read records: %w", err)
+	}
+	for r := range fetches.RecordsAll() {
+		end := ends[r.Partition]
+		if r.Offset < end && !r.Attrs.IsControl() {
+			if err := visit(r); err != nil {
+				return err
+			}
+		}
+		if r.Offset >= end-1 {
+			delete(ends, r.Partition)
+			client.PauseFetchPartitions(map[string][]int32{r.Topic: {r.Partition}})
+		}
+	}
+	return nil
+}
+
+// endOffsets returns the last stable offset of each partition that has records before it.
+func endOffsets(ctx context.Context, admin *kadm.Client, topic string) (map[int32]int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
+	defer cancel()
+	starts, err := admin.ListStartOffsets(ctx, topic)
+	if err = cmp.Or(err, starts.Error()); errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("list the offsets of %q: %w; if the brokers need TLS or a login, use --kafka-config", topic, err)
+	}
+	stable, err := admin.ListCommittedOffsets(ctx, topic)
+	ends := map[int32]int64{}
+	for partition, end := range stable[topic] {
+		if end.Offset > starts[topic][partition].Offset {
+			ends[partition] = end.Offset
+		}
+	}
+	return ends, cmp.Or(err, stable.Error())
+}

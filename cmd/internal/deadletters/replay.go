@@ -1,0 +1,128 @@
+package deadletters
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+)
+
+// A transaction ends at this many letters or bytes.
+const batchLetters, batchBytes = 1000, 8 << 20
+
+// Replay replays the letters that are ready. It calls done for each selected letter with its status before the replay, for a ready
+// letter once the copy is committed. Replay is safe to repeat, also after an error.
+func (j *Job) Replay(ctx context.Context, done func(Letter)) error {
+	return j.eachTopic(func(t topic) error {
+		client, err := j.producer(t)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		r := &replay{client: client, from: t, to: j.To, done: done}
+		if err := r.begin(ctx); err != nil {
+			return err
+		}
+		if err := j.read(ctx, t, func(l Letter) error { return r.add(ctx, l) }); err != nil {
+			return err
+		}
+		return r.commit(ctx)
+	})
+}
+
+func (j *Job) producer(t topic) (*kgo.Client, error) {
+	p := j.properties(t)
+	p["partitioner"], p["message.max.bytes"] = kafkaconf.DefaultPartitioner, cmp.Or(p["message.max.bytes"], "1048576")
+	opts, _, err := kafkaconf.Producer(p)
+	if err != nil {
+		return nil, err
+	}
+	return kgo.NewClient(append(opts, kgo.TransactionalID("holdfast-replay-"+t.name))...)
+}
+
+// replay copies the letters of one topic.
+type replay struct {
+	client *kgo.Client
+	from   topic
+	to     string
+	done   func(Letter)
+	batch  []Letter
+	bytes  int
+}
+
+// begin creates the topic of receipts if it is missing, and fences other replays (D2).
+func (r *replay) begin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
+	defer cancel()
+	admin, receipts := kadm.NewClient(r.client), r.from.receipts()
+	topics, err := admin.ListTopics(ctx, receipts)
+	if err == nil && !topics.Has(receipts) {
+		_, err = admin.CreateTopic(ctx, 1, -1, map[string]*string{"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1")}, receipts)
+	}
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("find or create the topic %q for receipts: %w", receipts, err)
+	}
+	if _, _, err := r.client.ProducerID(ctx); err != nil {
+		return fmt.Errorf("start a transactional producer: %w", err)
+	}
+	return nil
+}
+
+func (r *replay) add(ctx context.Context, l Letter) error {
+	if l.Status != Ready {
+		r.done(l)
+		return nil
+	}
+	r.batch, r.bytes = append(r.batch, l), r.bytes+len(l.Key)+len(l.Value)
+	if len(r.batch) < batchLetters && r.bytes < batchBytes {
+		return nil
+	}
+	return r.commit(ctx)
+}
+
+// commit writes the copies of the batch together with their receipts (D1).
+func (r *replay) commit(ctx context.Context) error {
+	var records []*kgo.Record
+	for _, l := range r.batch {
+		receipt := &kgo.Record{Topic: r.from.receipts(), Key: fmt.Appendf(nil, "%x", l.digest()), Value: fmt.Appendf(nil, "%s %s", l.Header("job"), l.Origin())}
+		records = append(records, l.original(r.to), receipt)
+	}
+	switch err := r.transact(ctx, records); {
+	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
+		return fmt.Errorf("another replay has taken over: %w", err)
+	case err != nil:
+		return fmt.Errorf("write the records: %w", err)
+	}
+	for _, l := range r.batch {
+		r.done(l)
+	}
+	r.batch, r.bytes = nil, 0
+	return nil
+}
+
+// transact ends its transaction even if ctx is canceled, because an open one stalls the job's source until it times out.
+func (r *replay) transact(ctx context.Context, records []*kgo.Record) error {
+	if len(records) == 0 || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), kafkaWait)
+	defer cancel()
+	if err := r.client.BeginTransaction(); err != nil {
+		return err
+	}
+	first := kgo.AbortingFirstErrPromise(r.client)
+	for _, record := range records {
+		r.client.Produce(ctx, record, first.Promise())
+	}
+	if err := r.client.Flush(ctx); err != nil { // unlike ProduceSync, it gives up on a broker that never answers
+		return err
+	}
+	err := first.Err()
+	return cmp.Or(err, r.client.EndTransaction(ctx, kgo.TransactionEndTry(err == nil)))
+}
