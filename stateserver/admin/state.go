@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/keyedstate"
@@ -17,7 +18,9 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/query"
+	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
 // Bounds of one answer of the state service.
@@ -86,6 +89,36 @@ func finalReadError(sel *holdfastv1.StateSelector, err error) error {
 
 // Scan implements holdfastv1.StateService.
 func (t *stateService) Scan(ctx context.Context, r *holdfastv1.ScanRequest) (*holdfastv1.ScanResponse, error) {
+	out, err := t.scan(ctx, r)
+	if err != nil || !r.Decode {
+		return out, err
+	}
+	return out, t.decode(r, out)
+}
+
+// decode replaces the entries of a page by readable ones.
+func (t *stateService) decode(r *holdfastv1.ScanRequest, page *holdfastv1.ScanResponse) error {
+	job, e := (&jobService{s: t.s}).describe(r.State.GetJob())
+	if e != nil {
+		return failure.Status(e)
+	}
+	d := values.Find(values.Decoders(job.Spec.Operators, job.KeyTypes), r.State.OperatorUid, r.State.StateName)
+	d.Value = page.StateDescriptor
+	for _, stored := range page.Entries {
+		entry, err := query.AsJSON(d.Entry(stored, r.KeysOnly))
+		if err != nil {
+			return failure.InvalidRequest("decode", fmt.Sprintf("the key %s cannot be sent as JSON, so read it without decode: %s", keyedstate.ShowKey(stored.Key), err))
+		}
+		page.Decoded = append(page.Decoded, entry)
+	}
+	page.Entries = nil
+	if size := proto.Size(page); size > link.MaxMessageBytes {
+		return failure.InvalidRequest("page_size", fmt.Sprintf("the decoded page has %d bytes, but at most %d are allowed; ask for fewer entries", size, link.MaxMessageBytes))
+	}
+	return nil
+}
+
+func (t *stateService) scan(ctx context.Context, r *holdfastv1.ScanRequest) (*holdfastv1.ScanResponse, error) {
 	size := int(r.PageSize)
 	switch {
 	case size == 0:

@@ -73,7 +73,7 @@ func (r *reader) whole(o origin) (contents, error) {
 	err := r.scan(o, "", exportEntries, func(entries []*holdfastv1.StateEntry, _ string) bool {
 		for _, e := range entries {
 			at := entryID{key: string(e.GetKey())}
-			if r.declared.operator != nil {
+			if r.declared.OperatorState != nil {
 				at.subtask = e.GetKeyGroup()
 			}
 			all[at] = append(all[at], e.GetValue()...)
@@ -117,8 +117,8 @@ func (r *reader) compare(before, after contents) ([]fact, *table) {
 			if !there {
 				return text(""), false
 			}
-			e = r.decode(&holdfastv1.StateEntry{Key: []byte(at.key), KeyGroup: at.subtask, Value: value})
-			c := shown(e.Value)
+			e = r.decode(&holdfastv1.StateEntry{Key: []byte(at.key), KeyGroup: at.subtask, Value: value, Found: true})
+			c := e.valueCell()
 			return c.noted(cmp.Or(c.Note, e.Updated)), true
 		}
 		old, was := side(before)
@@ -129,7 +129,7 @@ func (r *reader) compare(before, after contents) ([]fact, *table) {
 		} else if !is {
 			change = cell{Text: "REMOVED", Tone: bad}
 		}
-		t.add(shown(e.Key), known(e.Subtask, count), change, old, now)
+		t.add(e.keyCell(), known(e.Subtask, count), change, old, now)
 	}
 	return []fact{{"Added", number(added)}, {"Removed", number(removed)}, {"Changed", number(changed)}, {"Unchanged", number(len(before) - removed - changed)}}, t.compact()
 }

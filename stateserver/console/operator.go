@@ -9,6 +9,7 @@ import (
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
+	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
 func operatorPage(j *job, p *page) error {
@@ -17,7 +18,7 @@ func operatorPage(j *job, p *page) error {
 		return refusal(http.StatusNotFound, "The job has no operator “%s”.", plain(cut(j.r.PathValue("uid"), 200)))
 	}
 	p.add(block{Title: "Job graph", Graph: drawGraph(j, c)}, subtaskTable(c).card())
-	for _, t := range []*table{watermarkTable(c), hotKeyTable(c, j.keyType(c.UID())), splitTable(c), stateSizeTable(c)} {
+	for _, t := range []*table{watermarkTable(c), j.hotKeyTable(c), splitTable(c), stateSizeTable(c)} {
 		if len(t.Rows) > 0 {
 			p.add(t.compact().card())
 		}
@@ -48,11 +49,12 @@ func watermarkTable(c *jobview.Chain) *table {
 	return t
 }
 
-func hotKeyTable(c *jobview.Chain, keyType string) *table {
+func (j *job) hotKeyTable(c *jobview.Chain) *table {
+	keys := values.Decoder{KeyType: values.KeyTypeOf(c.Operators[0], j.GetKeyTypes())}
 	t := newTable("Hot keys", "", "Subtask", "*Key", "#Share of its records")
 	for _, s := range c.Subtasks {
 		for _, k := range s.GetFlow().GetHotKeys() {
-			t.add(number(s.GetIndex()), shown(decode(keyType, k.GetKey())), text(percent(k.GetPercent())))
+			t.add(number(s.GetIndex()), entryOf(keys.Key(k.GetKey())).keyCell(), text(percent(k.GetPercent())))
 		}
 	}
 	return t
@@ -114,8 +116,8 @@ func (j *job) operatorTable(operators []*holdfastv1.Operator) *table {
 			}
 		}
 		var states []string
-		for _, s := range statesOf(o) {
-			states = append(states, s.name())
+		for _, s := range values.Decoders([]*holdfastv1.Operator{o}, nil) {
+			states = append(states, s.Value.GetName())
 		}
 		if len(o.GetStates()) > 0 {
 			groups = number(o.GetMaxParallelism())

@@ -133,7 +133,7 @@ func startRig(t *testing.T) *rig {
 		"JobService/Describe":           &holdfastv1.DescribeResponse{Job: job},
 		"JobService/ListCheckpoints":    &holdfastv1.ListCheckpointsResponse{Checkpoints: []*holdfastv1.Checkpoint{checkpoint}},
 		"JobService/DescribeCheckpoint": &holdfastv1.DescribeCheckpointResponse{Checkpoint: checkpoint},
-		"StateService/Scan":             &holdfastv1.ScanResponse{Entries: []*holdfastv1.StateEntry{{Key: []byte(odd), Value: []byte(odd)}}},
+		"StateService/Scan":             &holdfastv1.ScanResponse{Entries: []*holdfastv1.StateEntry{{Key: []byte(odd), Value: []byte(odd), Found: true}}},
 		"ClusterService/Describe":       &holdfastv1.ClusterServiceDescribeResponse{Members: []*holdfastv1.Member{{Name: odd}}},
 	}}
 	c, err := New(Config{Conn: n, Guard: n, NodeName: odd})

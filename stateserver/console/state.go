@@ -6,9 +6,11 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
 // pageEntries is how many entries a page of the state browser has.
@@ -26,16 +28,13 @@ func ofState(tab string, fill func(*reader, *page) error) loader {
 		if !j.may(access.ReadState) {
 			return refusal(http.StatusForbidden, "You may not read the state of this job: that needs the role read-state for it.")
 		}
-		i := slices.IndexFunc(states, func(s state) bool { return s.id() == j.query("state") || j.query("state") == "" && !s.timers() })
+		i := slices.IndexFunc(states, func(s state) bool { return s.id() == j.query("state") || j.query("state") == "" && !s.HasTimers() })
 		if i < 0 && j.query("state") != "" {
 			return refusal(http.StatusNotFound, "The job has no state “%s”.", plain(cut(j.query("state"), 300)))
 		}
-		r := &reader{job: j, declared: states[max(i, 0)], keys: j.query("type")}
-		if !slices.Contains(keyTypes, r.keys) {
-			r.keys = cmp.Or(r.declared.operator.GetMapKeyType(), j.keyType(r.declared.uid), "string")
-		}
-		if !slices.Contains(keyTypes, r.keys) {
-			r.keys = "bytes"
+		r := &reader{job: j, declared: states[max(i, 0)]}
+		if values.Known(j.query("type")) {
+			r.declared.KeysAs = j.query("type")
 		}
 		p.SubTabs = tabs(j.path+"/state", tab, link{Text: "Browse"}, link{Text: "Compare", Path: "diff"})
 		for i := range p.SubTabs {
@@ -46,8 +45,8 @@ func ofState(tab string, fill func(*reader, *page) error) loader {
 }
 
 func (j *job) states() (all []state) {
-	for _, o := range j.GetSpec().GetOperators() {
-		all = append(all, statesOf(o)...)
+	for _, d := range values.Decoders(j.GetSpec().GetOperators(), j.GetKeyTypes()) {
+		all = append(all, state{d})
 	}
 	return all
 }
@@ -55,7 +54,7 @@ func (j *job) states() (all []state) {
 // from returns the origin that the address names. Operator state is never live: it is in the memory of its process.
 func (r *reader) from() string {
 	from := cmp.Or(r.query("directory"), r.query("from"), fromLive)
-	if from == fromLive && r.declared.operator != nil {
+	if from == fromLive && r.declared.OperatorState != nil {
 		return fromLatest
 	}
 	return from
@@ -84,13 +83,13 @@ func (r *reader) origins(chosen ...string) ([]option, error) {
 func (r *reader) stateField() field {
 	f := field{Kind: "select", Name: "state", Label: "State", Value: r.declared.id()}
 	for _, s := range r.states() {
-		f.Options = append(f.Options, option{Value: s.id(), Text: plain(s.uid) + " / " + plain(s.name())})
+		f.Options = append(f.Options, option{Value: s.id(), Text: plain(s.uid()) + " / " + plain(s.name())})
 	}
 	return f
 }
 
 func (r *reader) typeField() field {
-	f := field{Kind: "select", Name: "type", Label: "Key type", Value: r.query("type"), Options: []option{{Text: "as declared"}}}
+	f := field{Kind: "select", Name: "type", Label: "Key type", Value: r.query("type"), Options: []option{{Text: "as in the job"}}}
 	for _, t := range keyTypes {
 		f.Options = append(f.Options, option{Value: t, Text: t})
 	}
@@ -133,9 +132,14 @@ func statePage(r *reader, p *page) error {
 	if err != nil {
 		return err
 	}
-	b := block{Title: plain(r.declared.name()), Text: fmt.Sprintf("From %s: %s.", o, r.declared.declaration()), Table: r.entryTable(entries)}
+	b := block{Title: plain(r.declared.uid()) + " / " + plain(r.declared.name()), Text: fmt.Sprintf("From %s: %s.", o, r.declared.declaration())}
+	rows, others := r.entryTables(entries)
+	if b.Table = cmp.Or(rows, others); rows != nil && len(others.Rows) > 0 {
+		others.Name = "Other keys"
+		defer p.add(others.card())
+	}
 	if key != "" {
-		b.Table.Empty = fmt.Sprintf("The key “%s”, read as %s, has no value.", plain(cut(key, 200)), r.keys)
+		b.Table.Empty = fmt.Sprintf("The key “%s”, read as %s, has no value.", plain(cut(key, 200)), r.declared.TypedAs())
 	}
 	if key != "" || r.query("page") != "" {
 		b.Links = append(b.Links, link{Text: "First page", Path: r.address("")})
@@ -148,15 +152,58 @@ func statePage(r *reader, p *page) error {
 	return nil
 }
 
-func (r *reader) entryTable(entries []*holdfastv1.StateEntry) *table {
+// entryTables returns a table of the windows or joined values, which is nil if there are none, and a table of all other entries.
+func (r *reader) entryTables(entries []*holdfastv1.StateEntry) (rows, others *table) {
 	value := "*Value"
-	if r.declared.timers() {
+	if r.declared.HasTimers() {
 		value = "*Fires at"
 	}
-	t := newTable("Entries", "The state is empty.", "*Key", "Subtask", value, "Updated")
+	others = newTable("Entries", "The state is empty.", "*Key", "Subtask", value, "*Waits for", "Updated")
 	for _, raw := range entries {
 		e := r.decode(raw)
-		t.add(shown(e.Key), known(e.Subtask, count), shown(e.Value), text(e.Updated))
+		if held, _ := e.Value.(values.Rows); len(held) > 0 {
+			rows = cmp.Or(rows, rowTable(held[0]))
+			addRows(rows, e, held, maxRows/len(entries))
+			continue
+		}
+		waits := text("")
+		if timer := e.decoded.Timer; timer != nil {
+			waits = text(timer.WaitsFor)
+		}
+		others.add(e.keyCell(), known(e.Subtask, count), e.valueCell(), waits, text(e.Updated))
 	}
-	return t.compact()
+	return rows, others.compact()
+}
+
+// rowTable returns an empty table with the columns of a row. All rows of a state have the same columns.
+func rowTable(row values.Map) *table {
+	t := newTable("Entries", "", "*Key")
+	for _, field := range values.Columns(row) {
+		c := column{Name: values.Text(field.Key), Class: "wide"}
+		if _, isTime := field.Value.(values.Time); isTime {
+			c.Class = ""
+		} else if _, err := strconv.ParseFloat(values.Text(field.Value), 64); err == nil {
+			c.Class = "number"
+		}
+		t.Columns = append(t.Columns, c)
+	}
+	return t
+}
+
+// addRows adds the first rows of a key, so that one key cannot push the others off the page.
+func addRows(t *table, e entry, rows values.Rows, most int) {
+	for i, row := range rows[:min(len(rows), most)] {
+		cells := []cell{e.keyCell()}
+		if i == most-1 && len(rows) > most {
+			cells[0].Note = "This key has " + plural(len(rows)-most, "more row") + "."
+		}
+		for _, field := range values.Columns(row) {
+			c := fieldCell(field.Value)
+			if _, isBytes := field.Value.(values.Hex); isBytes {
+				c = explained(c, e.decoded.ValueProblem)
+			}
+			cells = append(cells, c)
+		}
+		t.add(cells...)
+	}
 }

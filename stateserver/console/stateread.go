@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -14,69 +13,55 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
 // state is one that a job declares.
-type state struct {
-	uid string
-	// value is that of an element, if it is an operator state.
-	value    *holdfastv1.StateDescriptor
-	operator *holdfastv1.OperatorStateDescriptor
-}
+type state struct{ values.Decoder }
 
-func statesOf(o *holdfastv1.Operator) (out []state) {
-	for _, d := range o.GetStates() {
-		out = append(out, state{o.GetUid(), d, nil})
-	}
-	for _, d := range o.GetOperatorStates() {
-		out = append(out, state{o.GetUid(), coordinator.ElementDescriptor(d), d})
-	}
-	return out
-}
-
-func (s state) name() string { return s.value.GetName() }
+func (s state) uid() string  { return s.Operator.GetUid() }
+func (s state) name() string { return s.Value.GetName() }
 
 // id names it among those of the job.
-func (s state) id() string { return s.uid + "/" + s.name() }
-
-func (s state) timers() bool { return s.value.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS }
-
-// placed reports whether its keys are places in the lists of subtasks.
-func (s state) placed() bool {
-	return s.operator != nil && s.operator.GetMode() != holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
-}
+func (s state) id() string { return s.uid() + "/" + s.name() }
 
 func (s state) declaration() string {
-	kind, keys := lowerWord(s.value.GetKind(), "STATE_KIND_")+" state", s.value.GetMapKeyType()
+	kind, keys := lowerWord(s.Value.GetKind(), "STATE_KIND_")+" state", s.Value.GetMapKeyType()
 	switch {
-	case s.timers():
+	case s.HasTimers():
 		return "timers"
-	case s.operator != nil:
-		kind, keys = "operator state ("+lowerWord(s.operator.GetMode(), "OPERATOR_STATE_MODE_")+")", s.operator.GetMapKeyType()
+	case s.OperatorState != nil:
+		kind, keys = "operator state ("+lowerWord(s.OperatorState.GetMode(), "OPERATOR_STATE_MODE_")+")", s.KeyType
+	case s.Operator.GetDefinition() != nil:
+		return "state of " + definition(s.Operator.Definition)
 	}
 	if keys != "" {
 		keys += " to "
 	}
-	kind += " of " + plain(keys+s.value.GetType())
-	if ttl := s.value.GetTtl().GetTtlMs(); ttl > 0 {
+	kind += " of " + plain(keys+s.Value.GetType())
+	if ttl := s.Value.GetTtl().GetTtlMs(); ttl > 0 {
 		kind += " with a TTL of " + span(ttl)
 	}
 	return kind
 }
 
-// keyType returns the type of the keys by which an operator gets its records; "" if its program does not say.
-func (j *job) keyType(uid string) string {
-	for _, o := range j.GetSpec().GetOperators() {
-		for _, in := range o.GetInputs() {
-			if o.GetUid() == uid && in.GetKeyType() != "" {
-				return in.GetKeyType()
-			}
-		}
+// definition describes a window or a join.
+func definition(d *holdfastv1.OperatorDefinition) string {
+	switch w := d.GetWindows(); {
+	case d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
+		return "an interval join"
+	case w == nil:
+		return "a join with a table"
+	case w.Count > 0:
+		return "windows of " + plural(w.Count, "value")
+	case w.GapMs > 0:
+		return "sessions with a gap of " + span(w.GapMs)
+	case w.SizeMs == w.SlideMs:
+		return "tumbling windows of " + span(w.SizeMs)
+	default:
+		return fmt.Sprintf("windows of %s that slide by %s", span(w.SizeMs), span(w.SlideMs))
 	}
-	return ""
 }
 
 // origin is where a state is read: in a directory, else in a checkpoint of the job, else live.
@@ -126,8 +111,6 @@ func (o origin) String() string {
 type reader struct {
 	*job
 	declared state
-	// keys is the type as which keys are shown.
-	keys string
 }
 
 // batch takes entries and where the next ones begin, "" after the last. It returns whether it wants those.
@@ -160,7 +143,7 @@ func (r *reader) scan(o origin, from string, size int, take batch) error {
 var errNoSuchPage = refusal(http.StatusBadRequest, "This page of the state does not exist. Go back to the first one.")
 
 func (r *reader) selector(o origin) *holdfastv1.StateSelector {
-	return &holdfastv1.StateSelector{Job: r.id(), OperatorUid: r.declared.uid, StateName: r.declared.name(), CheckpointId: o.checkpoint}
+	return &holdfastv1.StateSelector{Job: r.id(), OperatorUid: r.declared.uid(), StateName: r.declared.name(), CheckpointId: o.checkpoint}
 }
 
 // scanSnapshot is scan of a directory, whose places are counts of entries. Values come as the job would have them after a restore.
@@ -169,9 +152,9 @@ func (r *reader) scanSnapshot(path string, keys [][]byte, from string, size int,
 	if err != nil || skip < 0 {
 		return errNoSuchPage
 	}
-	request := &holdfastv1.ReadSnapshotRequest{Path: path, OperatorUid: r.declared.uid, StateName: r.declared.name(), Keys: keys, InParts: true, DeclaredOperator: r.declared.operator}
-	if r.declared.operator == nil {
-		request.Declared = r.declared.value
+	request := &holdfastv1.ReadSnapshotRequest{Path: path, OperatorUid: r.declared.uid(), StateName: r.declared.name(), Keys: keys, InParts: true, DeclaredOperator: r.declared.OperatorState}
+	if r.declared.OperatorState == nil {
+		request.Declared = r.declared.Value
 	}
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
@@ -201,18 +184,14 @@ func (r *reader) scanSnapshot(path string, keys [][]byte, from string, size int,
 
 // get reads one key. Of an operator state each subtask may have it.
 func (r *reader) get(o origin, typed string) (found []*holdfastv1.StateEntry, err error) {
-	key, ok := encode(r.keys, typed)
+	key, err := r.declared.encode(typed)
 	switch {
-	case r.declared.timers():
+	case r.declared.HasTimers():
 		return nil, refusal(http.StatusBadRequest, "Timers cannot be looked up by their key. Leave the key empty to list them.")
-	case r.declared.placed():
-		place, err := strconv.ParseUint(strings.TrimSpace(typed), 10, 64)
-		if err != nil {
-			return nil, refusal(http.StatusBadRequest, "The key of this state is a place in a list, a whole number from 0.")
-		}
-		key = binary.BigEndian.AppendUint64(nil, place)
-	case !ok:
-		return nil, refusal(http.StatusBadRequest, "The key “%s” is not of the type %s.", plain(cut(typed, 200)), r.keys)
+	case err != nil && r.declared.HasPlaces():
+		return nil, refusal(http.StatusBadRequest, "The key of this state is a place in a list, a whole number from 0.")
+	case err != nil:
+		return nil, refusal(http.StatusBadRequest, "The key “%s” is not of the type %s.", plain(cut(typed, 200)), r.declared.TypedAs())
 	}
 	if o.path != "" {
 		err = r.scanSnapshot(o.path, [][]byte{key}, "", maxRows, func(entries []*holdfastv1.StateEntry, _ string) bool {
@@ -248,37 +227,4 @@ func (r *reader) subsumed(o origin) bool {
 	}
 	r.JobDescription = answer.GetJob()
 	return r.GetSummary().GetLatestCompletedCheckpoint() > o.checkpoint
-}
-
-// entry is a decoded one, as it is exported.
-type entry struct {
-	// Subtask is set of an operator state.
-	Subtask *uint32 `json:"subtask,omitempty"`
-	Key     any     `json:"key"`
-	// Value is the time and the name of a timer.
-	Value any `json:"value"`
-	// Updated is set of a state with a TTL.
-	Updated string `json:"updated,omitempty"`
-}
-
-func (r *reader) decode(e *holdfastv1.StateEntry) (out entry) {
-	if timer, ok := keyedstate.SplitTimer(e.GetKey()); ok && r.declared.timers() {
-		out = entry{Key: decode(r.keys, timer.Key), Value: eventTime(timer.TimeMs)}
-		if len(timer.Name) > 0 {
-			out.Value = eventTime(timer.TimeMs) + " " + plain(valueText(decode("", timer.Name)))
-		}
-		return out
-	}
-	out.Key = decode(r.keys, e.GetKey())
-	if r.declared.operator != nil {
-		out.Subtask = new(e.GetKeyGroup())
-	}
-	if r.declared.placed() && len(e.GetKey()) == 8 {
-		out.Key = binary.BigEndian.Uint64(e.GetKey())
-	}
-	var updated int64
-	if out.Value, updated = decodeState(r.declared.value, e.GetValue()); updated != 0 {
-		out.Updated = eventTime(updated)
-	}
-	return out
 }

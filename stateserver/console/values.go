@@ -2,11 +2,12 @@ package console
 
 import (
 	"cmp"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/values"
@@ -27,33 +28,65 @@ type mapEntry struct {
 	Value any `json:"value"`
 }
 
-// decode gives what bytes mean as a type. Without a type they are text if they can be.
-func decode(typ string, raw []byte) any {
-	v, err := values.Decode(cmp.Or(typ, values.String), raw)
-	if err != nil {
-		return hexBytes("0x" + hex.EncodeToString(raw))
-	}
-	return forPages(v)
+// entry is a decoded one, as it is exported.
+type entry struct {
+	// Subtask is set of an operator state.
+	Subtask *uint32 `json:"subtask,omitempty"`
+	Key     any     `json:"key"`
+	// Value is the time and the name of a timer.
+	Value any `json:"value"`
+	// Updated is set of a state with a TTL.
+	Updated string `json:"updated,omitempty"`
+
+	decoded values.Entry
 }
 
-// decodeState gives what a stored value means, and with a TTL when it was last updated. What does not fit is shown as bytes.
-func decodeState(d *holdfastv1.StateDescriptor, raw []byte) (value any, updatedMs int64) {
-	v, times, err := values.DecodeState(d, raw)
-	if err != nil {
-		return decode(values.Bytes, raw), 0
+func (r *reader) decode(e *holdfastv1.StateEntry) entry { return entryOf(r.declared.Entry(e, false)) }
+
+func entryOf(e values.Entry) entry {
+	out := entry{Subtask: e.Subtask, Key: forPages(e.Key), Value: forPages(e.Value), decoded: e}
+	if e.Place != nil {
+		out.Key = *e.Place
+	} else if e.Key == nil {
+		out.Key = forPages(e.KeyHex)
 	}
-	for _, at := range times {
-		updatedMs = max(updatedMs, at.UnixMilli())
+	if e.Timer != nil {
+		out.Value = strings.TrimSpace(eventTime(e.TimeMs) + " " + plain(e.Name))
 	}
-	return forPages(v), updatedMs
+	if len(e.Updated) > 0 {
+		out.Updated = eventTime(slices.MaxFunc(e.Updated, time.Time.Compare).UnixMilli())
+	}
+	return out
 }
 
-// forPages makes of a decoded value a string, bool, number, json.RawMessage or hexBytes, or a list of such or of mapEntry.
+func (e entry) keyCell() cell   { return explained(shown(e.Key), e.decoded.KeyProblem) }
+func (e entry) valueCell() cell { return explained(shown(e.Value), e.decoded.ValueProblem) }
+
+// explained adds the reason why a cell shows bytes, if there is one.
+func explained(c cell, problem string) cell {
+	if problem == "" {
+		return c
+	}
+	return c.noted(strings.TrimSpace("Shown as bytes: " + lines(problem) + ". " + c.Note))
+}
+
+// fieldCell shows a field of a window or of a value that a join keeps.
+func fieldCell(v any) cell {
+	switch v := v.(type) {
+	case values.Time:
+		return text(strings.TrimSuffix(eventTime(int64(v)), ".000"))
+	case values.Remark:
+		return text(string(v))
+	}
+	return shown(forPages(v))
+}
+
+// forPages makes of a decoded value a string, bool, number, json.RawMessage or hexBytes, or a list of such or of mapEntry. Rows stay as they are.
 func forPages(v any) any {
 	switch v := v.(type) {
 	case values.Hex:
 		return hexBytes("0x" + v)
-	case float64:
+	case float64, int64:
 		return json.Number(values.Text(v))
 	case values.NotFinite:
 		return string(v)
@@ -73,16 +106,18 @@ func forPages(v any) any {
 	return v
 }
 
-// encode reads a key that a person has typed.
-func encode(typ, key string) (raw []byte, ok bool) {
-	if typ != values.String && values.Known(typ) {
-		raw, err := values.Encode(typ, strings.TrimSpace(key))
-		return raw, err == nil
+// encode reads a key that a person has typed, or copied from a page.
+func (s state) encode(key string) ([]byte, error) {
+	if s.TypedAs() != values.String || s.HasPlaces() {
+		return s.EncodeKey(strings.TrimSpace(key))
 	}
-	if unquoted, err := strconv.Unquote(key); err == nil && plain(unquoted) == key { // as a page has shown it
-		return []byte(unquoted), true
+	if raw, err := values.Encode(values.Bytes, key); err == nil && s.KeyType == values.Bytes && entryOf(s.Key(raw)).Key == hexBytes(key) {
+		return raw, nil
 	}
-	return []byte(key), true
+	if unquoted, err := strconv.Unquote(key); err == nil && plain(unquoted) == key {
+		key = unquoted
+	}
+	return s.EncodeKey(key)
 }
 
 // valueText returns a decoded value in one line. Texts within lists and maps are quoted, so that they end where they end.
@@ -106,7 +141,7 @@ func valueText(v any) string {
 		}
 		return "{" + strings.Join(parts, ", ") + "}"
 	case json.RawMessage:
-		return string(v)
+		return values.Text(v)
 	}
 	return fmt.Sprint(v)
 }

@@ -2,25 +2,32 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"math"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
 func TestValues_AKeyIsFoundAsItIsShown(t *testing.T) {
 	for _, c := range [][3]string{
 		{"string", " a ", " a "}, {"string", `"a"`, `"a"`}, {"string", "a\x00\u202e", `"a\x00\u202e"`}, {"int64", " -5 ", "-5"},
-		{"float64", "1e3", "1000"}, {"float64", "nan", "NaN"}, {"bool", "1", "true"}, {"json", `{"a":1}`, `{"a":1}`}, {"bytes", "ff00", "0xff00"},
+		{"float64", "1e3", "1000"}, {"float64", "nan", "NaN"}, {"bool", "1", "true"}, {"json", `{"a":1}`, `{"a":1}`}, {"bytes", "0xff00", "0xff00"}, {"bytes", "beef", "beef"},
 	} {
-		raw, ok := encode(c[0], c[1])
-		got := shown(decode(c[0], raw)).Text
-		if again, _ := encode(c[0], got); !ok || got != c[2] || !bytes.Equal(again, raw) {
+		s := state{values.Decoder{KeyType: c[0]}}
+		raw, err := s.encode(c[1])
+		got := entryOf(s.Key(raw)).keyCell().Text
+		if again, _ := s.encode(got); err != nil || got != c[2] || !bytes.Equal(again, raw) {
 			t.Errorf("%q is shown as %q, which is %x and not %x", c, got, again, raw)
 		}
 	}
+}
+
+func decodeState(d *holdfastv1.StateDescriptor, raw []byte) entry {
+	return entryOf((&values.Decoder{Value: d}).Entry(&holdfastv1.StateEntry{Value: raw, Found: true}, false))
 }
 
 func TestValues_KindsTimesAndVersions(t *testing.T) {
@@ -39,8 +46,8 @@ func TestValues_KindsTimesAndVersions(t *testing.T) {
 		{&descriptor{Type: "string", Kind: holdfastv1.StateKind_STATE_KIND_LIST}, []byte{9}, "0x09", 0},
 		{&descriptor{Type: "proto:a.B"}, []byte("a"), "0x61", 0},
 	} {
-		if v, updated := decodeState(c.d, c.raw); valueText(v) != c.want || updated != c.updated {
-			t.Errorf("%v: %s at %d, want %s at %d", c.d, valueText(v), updated, c.want, c.updated)
+		if e := decodeState(c.d, c.raw); valueText(e.Value) != c.want || cmp.Or(e.Updated, eventTime(0)) != eventTime(c.updated) {
+			t.Errorf("%v: %s at %s, want %s at %d", c.d, valueText(e.Value), e.Updated, c.want, c.updated)
 		}
 	}
 }
@@ -73,7 +80,7 @@ func FuzzDecodeState(f *testing.F) {
 		if timed {
 			d.Ttl = &holdfastv1.StateTtl{TtlMs: 1}
 		}
-		v, _ := decodeState(d, raw)
+		v := decodeState(d, raw).Value
 		if _, err := json.Marshal(v); err != nil || shown(v).Text == "" {
 			t.Errorf("%v: %v", v, err)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // F16: a file that a newer checkpoint has deleted is no error, but one that the newest checkpoint lacks is.
@@ -38,7 +37,7 @@ func TestOnNewest_FollowsCheckpoints(t *testing.T) {
 }
 
 func TestAsJSON_KeepsLargeIntegers(t *testing.T) {
-	value, err := asJSON(&holdfastv1.StateDescriptor{Type: "json"}, []byte(`{"a":[7,0.5,9007199254740993,-99999999999999999999]}`))
+	value, err := AsJSON(json.RawMessage(`{"a":[7,0.5,9007199254740993,-99999999999999999999]}`))
 	require.NoError(t, err)
 	got, err := json.Marshal(value.AsInterface())
 	if want := `{"a":[7,0.5,"9007199254740993","-99999999999999999999"]}`; err != nil || string(got) != want {

@@ -61,7 +61,7 @@ func (s *Service) serve(ctx context.Context, r request, name string, answer func
 		if err := checkKeyType(r, q.KeyType); err != nil {
 			return err
 		}
-		st := &state{request: r, declared: q.Declared, keyType: q.KeyType, reader: Reader{Node: s.node, States: s.states, Source: q.Source, query: true}}
+		st := &state{request: r, operator: q.Operator, declared: q.Declared, keyType: q.KeyType, reader: Reader{Node: s.node, States: s.states, Source: q.Source, query: true}}
 		if q.Source.Path != "" {
 			if err := st.reader.openOutside(ctx, r.GetOperatorUid(), name); err != nil {
 				return err

@@ -22,7 +22,8 @@ import (
 // state is the state that one query reads.
 type state struct {
 	request request
-	// declared and keyType are the job's.
+	// operator, declared and keyType are the job's.
+	operator *holdfastv1.Operator
 	declared *holdfastv1.StateDescriptor
 	keyType  string
 	reader   Reader

@@ -36,7 +36,7 @@ func (s *Service) Text(ctx context.Context, r *holdfastv1.QueryRequest) (out *ho
 		if mapKey != nil {
 			as.Kind = holdfastv1.StateKind_STATE_KIND_VALUE
 		}
-		out, err = asText(answer, keyType, as)
+		out, err = asText(answer, keyType, &values.Decoder{Operator: st.operator, Value: as})
 		return err
 	})
 	return out, err
@@ -65,7 +65,7 @@ func encodeKeys(r *holdfastv1.QueryRequest, keyType, mapKeyType string) (keys []
 	return keys, mapKey, nil
 }
 
-func asText(answer *simplev1.QueryResponse, keyType string, d *holdfastv1.StateDescriptor) (*holdfastv1.QueryResponse, error) {
+func asText(answer *simplev1.QueryResponse, keyType string, d *values.Decoder) (*holdfastv1.QueryResponse, error) {
 	out := &holdfastv1.QueryResponse{CheckpointId: answer.CheckpointId, NextPageToken: answer.NextPageToken}
 	for _, e := range answer.Entries {
 		key, err := values.Decode(keyType, e.Key)
@@ -78,7 +78,11 @@ func asText(answer *simplev1.QueryResponse, keyType string, d *holdfastv1.StateD
 		}
 		entry := &holdfastv1.QueryEntry{Key: text, Found: e.Value != nil}
 		if entry.Found {
-			if entry.Value, err = asJSON(d, e.Value); err != nil {
+			value, _, err := d.Decode(e.Value)
+			if err == nil {
+				entry.Value, err = AsJSON(value)
+			}
+			if err != nil {
 				return nil, misfit(e.Key, err)
 			}
 		}
@@ -87,11 +91,8 @@ func asText(answer *simplev1.QueryResponse, keyType string, d *holdfastv1.StateD
 	return out, nil
 }
 
-func asJSON(d *holdfastv1.StateDescriptor, stored []byte) (*structpb.Value, error) {
-	value, _, err := values.DecodeState(d, stored)
-	if err != nil {
-		return nil, err
-	}
+// AsJSON converts a decoded value or entry for an answer. Integers beyond 2^53 become strings.
+func AsJSON(value any) (*structpb.Value, error) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return nil, err

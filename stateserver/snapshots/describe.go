@@ -29,6 +29,9 @@ func (r *Reader) Describe(ctx context.Context) (*holdfastv1.SnapshotDescription,
 	}
 	for _, o := range m.Operators {
 		op := &holdfastv1.SnapshotOperatorDescription{Operator: proto.CloneOf(o.Operator)}
+		if o.KeyType != "" {
+			d.KeyTypes = append(d.KeyTypes, &holdfastv1.KeyType{OperatorUid: o.Operator.GetUid(), Type: o.KeyType})
+		}
 		for _, p := range o.Positions {
 			op.Positions = append(op.Positions, proto.CloneOf(p))
 		}

@@ -1,13 +1,15 @@
-// Package values turns keys and values of keyed state into text and back, by
-// the table of types in docs/protocol.md (5.9).
+// Package values turns keys and values of state into text and back, by the types of docs/protocol.md (5.9) and the stored form of
+// windows and joins (16.2). The console, the command line and REST all read state through its [Decoder].
 package values
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -114,16 +116,16 @@ func Decode(typ string, raw []byte) (any, error) {
 		}
 		return json.RawMessage(raw), nil
 	case Bytes:
-		return Hex(hex.EncodeToString(raw)), nil
+		return hexOf(raw), nil
 	}
 	if strings.HasPrefix(typ, protoPrefix) {
-		return Hex(hex.EncodeToString(raw)), nil
+		return hexOf(raw), nil
 	}
 	return nil, fmt.Errorf("unknown type %q", typ)
 }
 
 func misfit(typ string, raw []byte) error {
-	return fmt.Errorf("%d bytes are not a valid %s: %s", len(raw), typ, hex.EncodeToString(raw))
+	return fmt.Errorf("%d bytes are not a valid %s", len(raw), typ)
 }
 
 // NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so there it is a text.
@@ -131,6 +133,16 @@ type NotFinite string
 
 // Hex is bytes as hexadecimal digits.
 type Hex string
+
+func hexOf(raw []byte) Hex { return Hex(hex.EncodeToString(raw)) }
+
+// pythonScalar matches the objects in which Python stores decimals, times and UUIDs. It cannot match within a string, whose quotes are escaped.
+var pythonScalar = regexp.MustCompile(`\{"\$(?:Decimal":"(-?(?:0|[1-9]\d*)(?:\.\d+)?)"|(?:datetime|date|time|UUID)":("[^"\\]*"))\}`)
+
+// plainJSON replaces those objects by numbers and strings.
+func plainJSON(text json.RawMessage) json.RawMessage {
+	return pythonScalar.ReplaceAll(bytes.TrimSpace(text), []byte("$1$2"))
+}
 
 // Text prints a decoded value in a table cell: text as it is where it is
 // printable, else quoted.
@@ -144,7 +156,7 @@ func Text(v any) string {
 	case float64:
 		return strconv.FormatFloat(v, 'g', -1, 64)
 	case json.RawMessage:
-		return string(v)
+		return string(plainJSON(v))
 	default:
 		return fmt.Sprint(v)
 	}

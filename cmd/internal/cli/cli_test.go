@@ -205,7 +205,7 @@ func TestStateList_PageTokenGoesBackAsItCame(t *testing.T) {
 	if !strings.Contains(stderr, "--page-token -_8 ") {
 		t.Fatalf("stderr %q", stderr)
 	}
-	if code, _, stderr := invoke(f, "state", "list", "counts", "--page-token=-_8", "--checkpoint", "7", "--limit", "5"); code != exit.OK || stderr != "" {
+	if code, _, stderr := invoke(f, "state", "list", "counts", "--page-token=-_8", "--checkpoint", "7", "--limit", "5"); code != exit.OK || strings.Contains(stderr, "there are more") {
 		t.Fatalf("%d, %q", code, stderr)
 	}
 	last := f.scans[1]

@@ -49,7 +49,6 @@ type Reader struct {
 	stream     grpc.ServerStreamingClient[holdfastv1.ReadSnapshotResponse]
 	cancel     context.CancelFunc
 	descriptor *holdfastv1.StateDescriptor
-	operator   *holdfastv1.OperatorStateDescriptor
 	batch      []*holdfastv1.StateEntry
 	err        error
 }
@@ -76,7 +75,7 @@ func Open(ctx context.Context, c *connect.Cluster, request *holdfastv1.ReadSnaps
 			cancel()
 			return err
 		}
-		r = &Reader{stream: stream, cancel: cancel, descriptor: first.GetStateDescriptor(), operator: first.GetOperatorState(), batch: first.GetEntries()}
+		r = &Reader{stream: stream, cancel: cancel, descriptor: first.GetStateDescriptor(), batch: first.GetEntries()}
 		return nil
 	})
 	return r, err
@@ -84,9 +83,6 @@ func Open(ctx context.Context, c *connect.Cluster, request *holdfastv1.ReadSnaps
 
 // Descriptor returns the descriptor that says how to decode the values.
 func (r *Reader) Descriptor() *holdfastv1.StateDescriptor { return r.descriptor }
-
-// OperatorState returns the operator state being read, if it is one. Descriptor then describes one element.
-func (r *Reader) OperatorState() *holdfastv1.OperatorStateDescriptor { return r.operator }
 
 // Next returns the next entry, or nil after the last one. After an error it returns nil, and Err returns the error.
 func (r *Reader) Next() *holdfastv1.StateEntry {

@@ -65,7 +65,7 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	if err != nil {
 		return nil, err
 	}
-	o.Format = PartFormat{numbers: typ == "int64" || typ == "float64", fields: plan.Assigner.kind.fields()}
+	o.Format = formatOf(plan.Assigner.kind, typ)
 	o.Index, err = o.Op.Declare(&holdfastv1.StateDescriptor{Name: windowsState + strings.ReplaceAll(typ, ":", "-"), Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "bytes"}, nil)
 	if o.deferred, _ = kept.(DeferredContents); o.deferred != nil {
 		o.deferred.Bind(o.StoredParts)

@@ -32,6 +32,11 @@ type PartFormat struct {
 	fields  int
 }
 
+// formatOf returns the format for a kind of windows whose accumulators have the named type.
+func formatOf(kind windowKind, typ string) PartFormat {
+	return PartFormat{numbers: typ == "int64" || typ == "float64", fields: kind.fields()}
+}
+
 // NumberBytes is the size of an encoded int64 or float64.
 const NumberBytes = 8
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -56,17 +57,12 @@ type differ struct {
 	paths    [2]string
 	sum      snapshots.Counts
 	// states are differences of whole states.
-	states int
+	states    int
+	undecoded problems
 }
 
 // stateRef names a state of a checkpoint or savepoint.
 type stateRef struct{ uid, name string }
-
-type snapshotState struct {
-	declaredState
-	// maxParallelism is 0 of an operator state, which has no key groups.
-	maxParallelism uint32
-}
 
 // diffView is one line of `diff -o json`.
 type diffView struct {
@@ -84,13 +80,16 @@ type diffView struct {
 }
 
 func (d *differ) run(ctx context.Context) error {
-	var sides [2]map[stateRef]snapshotState
+	var sides [2]map[stateRef]values.Decoder
 	for i, path := range d.paths {
 		description, err := snapshots.Describe(ctx, d.cluster, path)
 		if err != nil {
 			return err
 		}
-		sides[i] = statesOf(description)
+		sides[i] = map[stateRef]values.Decoder{}
+		for _, s := range snapshotDecoders(description) {
+			sides[i][stateRef{s.Operator.Uid, s.Value.Name}] = d.flags.withKeyType(s)
+		}
 	}
 	refs, err := d.choose(sides)
 	if err != nil {
@@ -101,24 +100,12 @@ func (d *differ) run(ctx context.Context) error {
 			return err
 		}
 	}
+	d.app.noteProblems(d.undecoded)
 	return d.end()
 }
 
-func statesOf(s *holdfastv1.SnapshotDescription) map[stateRef]snapshotState {
-	out := map[stateRef]snapshotState{}
-	for _, o := range s.GetOperators() {
-		for _, st := range o.GetStates() {
-			out[stateRef{o.GetOperator().GetUid(), st.GetState().GetName()}] = snapshotState{declaredState{value: st.GetState()}, o.GetOperator().GetMaxParallelism()}
-		}
-		for _, st := range o.GetOperatorStates() {
-			out[stateRef{o.GetOperator().GetUid(), st.GetState().GetName()}] = snapshotState{declaredState: elementState(st.GetState())}
-		}
-	}
-	return out
-}
-
 // choose lists the states that --uid and --state leave, of both sides.
-func (d *differ) choose(sides [2]map[stateRef]snapshotState) ([]stateRef, error) {
+func (d *differ) choose(sides [2]map[stateRef]values.Decoder) ([]stateRef, error) {
 	var out []stateRef
 	for _, side := range sides {
 		for ref := range side {
@@ -136,19 +123,19 @@ func (d *differ) choose(sides [2]map[stateRef]snapshotState) ([]stateRef, error)
 }
 
 // state compares one state of both sides.
-func (d *differ) state(ctx context.Context, ref stateRef, a, b snapshotState) error {
+func (d *differ) state(ctx context.Context, ref stateRef, a, b values.Decoder) error {
 	switch {
-	case a.value == nil:
+	case a.Value == nil:
 		return d.whole("state_added", ref, fmt.Sprintf("+ state %s/%s", ref.uid, ref.name))
-	case b.value == nil:
+	case b.Value == nil:
 		return d.whole("state_removed", ref, fmt.Sprintf("- state %s/%s", ref.uid, ref.name))
-	case a.mode() != b.mode():
-		return d.whole("state_changed", ref, fmt.Sprintf("~ state %s/%s: %s -> %s", ref.uid, ref.name, a.text(), b.text()))
-	case a.maxParallelism != b.maxParallelism:
-		return exit.Errorf(exit.Refused, "state %s/%s has %d key groups in one snapshot and %d in the other, so its keys cannot be compared in order", ref.uid, ref.name, a.maxParallelism, b.maxParallelism)
+	case modeName(a.OperatorState) != modeName(b.OperatorState):
+		return d.whole("state_changed", ref, fmt.Sprintf("~ state %s/%s: %s -> %s", ref.uid, ref.name, declarationText(a), declarationText(b)))
+	case a.OperatorState == nil && a.Operator.MaxParallelism != b.Operator.MaxParallelism:
+		return exit.Errorf(exit.Refused, "state %s/%s has %d key groups in one snapshot and %d in the other, so its keys cannot be compared in order", ref.uid, ref.name, a.Operator.MaxParallelism, b.Operator.MaxParallelism)
 	}
-	if !proto.Equal(a.value, b.value) || !proto.Equal(a.operator, b.operator) {
-		if err := d.whole("state_changed", ref, fmt.Sprintf("~ state %s/%s: %s -> %s", ref.uid, ref.name, a.text(), b.text())); err != nil {
+	if !proto.Equal(a.Value, b.Value) || !proto.Equal(a.OperatorState, b.OperatorState) {
+		if err := d.whole("state_changed", ref, fmt.Sprintf("~ state %s/%s: %s -> %s", ref.uid, ref.name, declarationText(a), declarationText(b))); err != nil {
 			return err
 		}
 	}
@@ -163,7 +150,7 @@ func (d *differ) state(ctx context.Context, ref stateRef, a, b snapshotState) er
 		readers[i] = r
 	}
 	n, err := snapshots.Merge(readers[0], readers[1], func(before, after *holdfastv1.StateEntry) error {
-		return d.key(ref, [2]declaredState{a.declaredState, b.declaredState}, [2]*holdfastv1.StateEntry{before, after})
+		return d.key(ref, [2]*values.Decoder{&a, &b}, [2]*holdfastv1.StateEntry{before, after})
 	})
 	d.sum.Added, d.sum.Removed, d.sum.Changed = d.sum.Added+n.Added, d.sum.Removed+n.Removed, d.sum.Changed+n.Changed
 	return err
@@ -175,24 +162,22 @@ func (d *differ) whole(change string, ref stateRef, text string) error {
 }
 
 // key prints a key that differs.
-func (d *differ) key(ref stateRef, types [2]declaredState, entries [2]*holdfastv1.StateEntry) error {
+func (d *differ) key(ref stateRef, decoders [2]*values.Decoder, entries [2]*holdfastv1.StateEntry) error {
 	v := diffView{UID: ref.uid, State: ref.name}
 	var shown [2]any
-	var key entryView
+	var key values.Entry
 	for i, e := range entries {
 		if e == nil {
 			continue
 		}
-		views, err := viewEntries(d.flags.keyType, types[i], []*holdfastv1.StateEntry{e}, false)
-		if err != nil {
-			return err
-		}
-		if key, shown[i] = views[0], views[0].Value; key.timerView != nil {
-			shown[i] = key.timerView.String()
+		key = decoders[i].Entry(e, false)
+		d.undecoded.add(key)
+		if shown[i] = key.Value; key.Timer != nil {
+			shown[i] = strings.TrimSpace(key.At() + " " + values.Text(key.Name))
 		}
 	}
 	v.Subtask, v.Place, v.Key, v.KeyHex, v.Before, v.After = key.Subtask, key.Place, key.Key, key.KeyHex, shown[0], shown[1]
-	name := fmt.Sprintf("%s/%s %s", ref.uid, ref.name, key.keyText())
+	name := fmt.Sprintf("%s/%s %s", ref.uid, ref.name, keyText(key))
 	switch {
 	case entries[0] == nil:
 		v.Change = "added"

@@ -32,7 +32,6 @@ it prints a page. The exit code is 3 if a key has no value.`,
 		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
 	}
 	f.registerState(cmd)
-	cmd.Flag("key-type").DefValue, f.keyType = "", "" // the node knows the job's type
 	core.CompleteFlag(cmd, "uid", a.completeStates(stateUID))
 	core.CompleteFlag(cmd, "state", a.completeStates(stateName))
 	cmd.Flags().StringVar(&entry, "entry", "", "read only the entry with this `key` of each map")
@@ -45,11 +44,14 @@ it prints a page. The exit code is 3 if a key has no value.`,
 		}
 		var answer *holdfastv1.QueryResponse
 		err := a.WithCluster("reading the state", func(c *connect.Cluster) error {
-			s, err := f.selector(ctx, c, args[0])
-			if err != nil {
-				return err
+			r.Job, r.OperatorUid, r.StateName, r.KeyType, r.Keys = args[0], f.uid, f.state, f.keyType, args[1:]
+			if f.uid == "" || f.state == "" {
+				s, _, err := f.jobState(ctx, c, r.Job)
+				if err != nil {
+					return err
+				}
+				r.OperatorUid, r.StateName = s.OperatorUid, s.StateName
 			}
-			r.Job, r.OperatorUid, r.StateName, r.KeyType, r.Keys = s.Job, s.OperatorUid, s.StateName, f.keyType, args[1:]
 			return c.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
 				answer, err = holdfastv1.NewStateServiceClient(conn).Query(ctx, r, grpc.MaxCallRecvMsgSize(maxQueryAnswer))
 				return err
@@ -64,9 +66,9 @@ it prints a page. The exit code is 3 if a key has no value.`,
 }
 
 func (a *Commands) printQuery(answer *holdfastv1.QueryResponse) error {
-	entries, missing := []entryView{}, []string{}
+	entries, missing := []values.Entry{}, []string{}
 	for _, e := range answer.Entries {
-		view := entryView{Key: e.Key, Found: &e.Found}
+		view := values.Entry{Key: e.Key, Found: &e.Found}
 		if e.Found {
 			text, err := json.Marshal(e.Value.AsInterface())
 			if err != nil {

@@ -17,19 +17,21 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// openSnapshotState opens the state of the checkpoint or savepoint that the flags name.
-func (f *stateFlags) openSnapshotState(ctx context.Context, c *connect.Cluster, keys [][]byte, keysOnly bool) (*snapshots.Reader, error) {
-	request := &holdfastv1.ReadSnapshotRequest{Path: f.Path(), OperatorUid: f.uid, StateName: f.state, Keys: keys, KeysOnly: keysOnly}
-	if f.uid == "" || f.state == "" {
-		description, err := snapshots.Describe(ctx, c, f.Path())
-		if err != nil {
-			return nil, err
-		}
-		if request.OperatorUid, request.StateName, err = onlyState("the "+f.Kind()+" "+f.Path(), operatorsOf(description), f.uid, f.state); err != nil {
-			return nil, err
-		}
+// openSnapshotState opens the state of the checkpoint or savepoint that the flags name, and sets d to its decoder. Without typed keys
+// it reads all keys.
+func (f *stateFlags) openSnapshotState(ctx context.Context, c *connect.Cluster, d *values.Decoder, typed []string, keysOnly bool) (r *snapshots.Reader, keys [][]byte, _ error) {
+	description, err := snapshots.Describe(ctx, c, f.Path())
+	if err != nil {
+		return nil, nil, err
 	}
-	return snapshots.Open(ctx, c, request)
+	if *d, err = f.selectState("the "+f.Kind()+" "+f.Path(), snapshotDecoders(description)); err != nil {
+		return nil, nil, err
+	}
+	if keys, err = encodeKeys(d, typed); err != nil {
+		return nil, nil, err
+	}
+	r, err = snapshots.Open(ctx, c, &holdfastv1.ReadSnapshotRequest{Path: f.Path(), OperatorUid: d.Operator.Uid, StateName: d.Value.Name, Keys: keys, KeysOnly: keysOnly})
+	return r, keys, err
 }
 
 // getFromSnapshot prints keys of a checkpoint or savepoint.
@@ -37,17 +39,9 @@ func (a *Commands) getFromSnapshot(ctx context.Context, f stateFlags, texts []st
 	if err := f.check(); err != nil {
 		return err
 	}
-	answer := &holdfastv1.GetResponse{}
+	answer, d := &holdfastv1.GetResponse{}, &values.Decoder{}
 	err := a.WithCluster("reading the "+f.Kind(), func(c *connect.Cluster) error {
-		description, err := snapshots.Describe(ctx, c, f.Path())
-		if err != nil {
-			return err
-		}
-		keys, err := f.encode(operatorStateIn(operatorsOf(description), f.uid, f.state), texts)
-		if err != nil {
-			return err
-		}
-		r, err := f.openSnapshotState(ctx, c, keys, false)
+		r, keys, err := f.openSnapshotState(ctx, c, d, texts, false)
 		if err != nil {
 			return err
 		}
@@ -56,7 +50,7 @@ func (a *Commands) getFromSnapshot(ctx context.Context, f stateFlags, texts []st
 		for e := r.Next(); e != nil; e = r.Next() {
 			found[string(e.GetKey())] = append(found[string(e.GetKey())], e)
 		}
-		answer.Type, answer.StateDescriptor, answer.OperatorState = r.Descriptor().GetType(), r.Descriptor(), r.OperatorState()
+		answer.Type, answer.StateDescriptor = r.Descriptor().GetType(), r.Descriptor()
 		for _, k := range keys {
 			if len(found[string(k)]) == 0 {
 				answer.Entries = append(answer.Entries, &holdfastv1.StateEntry{Key: k})
@@ -68,19 +62,19 @@ func (a *Commands) getFromSnapshot(ctx context.Context, f stateFlags, texts []st
 	if err != nil {
 		return err
 	}
-	return a.printGot(f.keyType, answer)
+	return a.printGot(d, answer)
 }
 
 // listSnapshot prints the first entries of a checkpoint or savepoint.
 func (a *Commands) listSnapshot(ctx context.Context, f stateFlags, limit int, keysOnly bool) error {
-	answer, more := &holdfastv1.ScanResponse{}, false
+	answer, d, more := &holdfastv1.ScanResponse{}, &values.Decoder{}, false
 	err := a.WithCluster("reading the "+f.Kind(), func(c *connect.Cluster) error {
-		r, err := f.openSnapshotState(ctx, c, nil, keysOnly)
+		r, _, err := f.openSnapshotState(ctx, c, d, nil, keysOnly)
 		if err != nil {
 			return err
 		}
 		defer r.Close()
-		answer.Type, answer.StateDescriptor, answer.OperatorState = r.Descriptor().GetType(), r.Descriptor(), r.OperatorState()
+		answer.Type, answer.StateDescriptor = r.Descriptor().GetType(), r.Descriptor()
 		for e := r.Next(); e != nil; e = r.Next() {
 			if more = len(answer.Entries) == limit; more {
 				return nil
@@ -92,7 +86,7 @@ func (a *Commands) listSnapshot(ctx context.Context, f stateFlags, limit int, ke
 	if err != nil {
 		return err
 	}
-	if err := a.printScan(f.keyType, keysOnly, answer); err != nil {
+	if err := a.printScan(d, keysOnly, answer); err != nil {
 		return err
 	}
 	if more {
@@ -119,6 +113,7 @@ func (a *Commands) stateScanCommand() *cobra.Command {
 		}
 		return a.WithClusterProgress("reading the state", func(c *connect.Cluster, p *render.Progress) error {
 			s := scanner{app: a, flags: f, keysOnly: keysOnly, progress: p}
+			defer func() { a.noteProblems(s.undecoded) }()
 			if f.Path() != "" {
 				return s.snapshot(ctx, c)
 			}
@@ -130,21 +125,23 @@ func (a *Commands) stateScanCommand() *cobra.Command {
 
 // scanner prints entries as they come.
 type scanner struct {
-	app      *Commands
-	flags    stateFlags
-	keysOnly bool
-	progress *render.Progress
-	printed  uint64
+	app       *Commands
+	flags     stateFlags
+	keysOnly  bool
+	progress  *render.Progress
+	printed   uint64
+	undecoded problems
 }
 
 func (s *scanner) snapshot(ctx context.Context, c *connect.Cluster) error {
-	r, err := s.flags.openSnapshotState(ctx, c, nil, s.keysOnly)
+	var d values.Decoder
+	r, _, err := s.flags.openSnapshotState(ctx, c, &d, nil, s.keysOnly)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	for e := r.Next(); e != nil; e = r.Next() {
-		if err := s.print(declaredState{r.Descriptor(), r.OperatorState()}, e); err != nil {
+		if err := s.print(d.Entry(e, s.keysOnly)); err != nil {
 			return err
 		}
 	}
@@ -152,7 +149,7 @@ func (s *scanner) snapshot(ctx context.Context, c *connect.Cluster) error {
 }
 
 func (s *scanner) job(ctx context.Context, c *connect.Cluster, job string) error {
-	selector, err := s.flags.selector(ctx, c, job)
+	selector, d, err := s.flags.jobState(ctx, c, job)
 	if err != nil {
 		return err
 	}
@@ -162,9 +159,8 @@ func (s *scanner) job(ctx context.Context, c *connect.Cluster, job string) error
 		if err != nil {
 			return err
 		}
-		d := declared(answer)
-		for _, e := range answer.GetEntries() {
-			if err := s.print(d, e); err != nil {
+		for _, e := range decodePage(d, answer, s.keysOnly) {
+			if err := s.print(e); err != nil {
 				return err
 			}
 		}
@@ -174,26 +170,22 @@ func (s *scanner) job(ctx context.Context, c *connect.Cluster, job string) error
 	}
 }
 
-func (s *scanner) print(d declaredState, e *holdfastv1.StateEntry) error {
-	views, err := viewEntries(s.flags.keyType, d, []*holdfastv1.StateEntry{e}, s.keysOnly)
-	if err != nil {
-		return err
-	}
+func (s *scanner) print(e values.Entry) error {
 	if s.printed++; s.printed%4096 == 0 {
 		s.progress.Set(fmt.Sprintf("reading the state: %d keys so far", s.printed))
 	}
-	v := views[0]
 	if s.app.Format == render.FormatJSON {
-		return render.JSONLine(s.app.Stdout, v)
+		return render.JSONLine(s.app.Stdout, e)
 	}
-	text := v.keyText()
+	s.undecoded.add(e)
+	text := keyText(e)
 	switch {
-	case v.timerView != nil:
-		text = strings.TrimSuffix(fmt.Sprintf("%s\t%s\t%s", v.columns()...), "\t")
+	case e.Timer != nil:
+		text = strings.TrimSuffix(e.At()+"\t"+text+"\t"+values.Text(e.Name), "\t")
 	case !s.keysOnly:
-		text += "\t" + v.valueText()
+		text += "\t" + valueText(e)
 	}
-	_, err = fmt.Fprintln(s.app.Stdout, text)
+	_, err := fmt.Fprintln(s.app.Stdout, text)
 	return err
 }
 
@@ -231,7 +223,6 @@ func (a *Commands) stateStatesCommand() *cobra.Command {
 		Use: "states JOB", Short: "List the named states of a job, a checkpoint or a savepoint", Args: f.Args(),
 		Example: "  holdfast state states CheckpointExample\n  holdfast state states --savepoint s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab",
 	}
-	f.keyType = values.String
 	f.RegisterPaths(cmd)
 	cmd.ValidArgsFunction = a.CompleteJobs(core.AnyJob, nil)
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {

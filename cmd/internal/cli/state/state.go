@@ -30,7 +30,7 @@ type stateFlags struct {
 func (f *stateFlags) registerState(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.uid, "uid", "", "uid of the operator; needed if the job has several states")
 	cmd.Flags().StringVar(&f.state, "state", "", "name of the state; needed if the job has several states")
-	cmd.Flags().StringVar(&f.keyType, "key-type", values.String, "type of the keys: string, int64, float64, bool, json, or bytes as hexadecimal digits")
+	cmd.Flags().StringVar(&f.keyType, "key-type", "", "type of the keys: string, int64, float64, bool, json, or bytes as hexadecimal digits (default: the type that the job has)")
 	core.CompleteFlag(cmd, "key-type", core.FixedWords(values.String, "int64", "float64", "bool", "json", "bytes"))
 }
 
@@ -50,7 +50,7 @@ func (f *stateFlags) complete(a *Commands, cmd *cobra.Command) {
 }
 
 func (f *stateFlags) check() error {
-	if !values.Known(f.keyType) {
+	if f.keyType != "" && !values.Known(f.keyType) {
 		return exit.Errorf(exit.Usage, "--key-type must be string, int64, float64, bool, json or bytes, got %q", f.keyType)
 	}
 	if _, err := f.checkpointID(); err != nil {
@@ -71,39 +71,18 @@ func (f *stateFlags) checkpointID() (uint64, error) {
 	return id, nil
 }
 
-// selector fills in the uid and the name of the state from the job, where they
-// were left out and only one state fits.
-func (f *stateFlags) selector(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.StateSelector, error) {
-	id, err := f.checkpointID()
-	if err != nil {
-		return nil, err
-	}
-	s := &holdfastv1.StateSelector{Job: job, OperatorUid: f.uid, StateName: f.state, CheckpointId: id}
-	if f.uid != "" && f.state != "" {
-		return s, nil
-	}
-	description, err := jobs.Describe(ctx, c, job)
-	if err != nil {
-		return nil, err
-	}
-	spec := description.GetSpec()
-	s.OperatorUid, s.StateName, err = onlyState(fmt.Sprintf("the job %q", spec.GetName()), spec.GetOperators(), f.uid, f.state)
-	return s, err
-}
-
-func onlyState(where string, operators []*holdfastv1.Operator, uid, state string) (string, string, error) {
+func onlyState(where string, states []values.Decoder, uid, state string) (string, string, error) {
 	var fit, timers [][2]string
 	var all []string
-	for _, o := range operators {
-		for _, d := range everyState(o) {
-			all = append(all, fmt.Sprintf("--uid %s --state %s", o.GetUid(), shellWord(d.GetName())))
-			switch at := [2]string{o.GetUid(), d.GetName()}; {
-			case uid != "" && uid != o.GetUid() || state != "" && state != d.GetName():
-			case d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS && state == "":
-				timers = append(timers, at)
-			default:
-				fit = append(fit, at)
-			}
+	for _, d := range states {
+		at := [2]string{d.Operator.GetUid(), d.Value.GetName()}
+		all = append(all, fmt.Sprintf("--uid %s --state %s", at[0], shellWord(at[1])))
+		switch {
+		case uid != "" && uid != at[0] || state != "" && state != at[1]:
+		case d.HasTimers() && state == "":
+			timers = append(timers, at)
+		default:
+			fit = append(fit, at)
 		}
 	}
 	if len(fit) == 0 {
@@ -151,12 +130,13 @@ in the list counted from 0, and there is a line for each subtask that has it.`,
 			return err
 		}
 		var answer *holdfastv1.GetResponse
-		err := a.WithCluster("reading the state", func(c *connect.Cluster) error {
-			selector, operator, err := f.jobState(ctx, c, args[0], !cmd.Flags().Changed("key-type"))
-			if err != nil {
+		var d *values.Decoder
+		err := a.WithCluster("reading the state", func(c *connect.Cluster) (err error) {
+			var selector *holdfastv1.StateSelector
+			if selector, d, err = f.jobState(ctx, c, args[0]); err != nil {
 				return err
 			}
-			keys, err := f.encode(operator, args[1:])
+			keys, err := encodeKeys(d, args[1:])
 			if err != nil {
 				return err
 			}
@@ -168,16 +148,15 @@ in the list counted from 0, and there is a line for each subtask that has it.`,
 		if err != nil {
 			return err
 		}
-		return a.printGot(f.keyType, answer)
+		return a.printGot(d, answer)
 	})
 	return cmd
 }
 
-// encode reads keys as --key-type says, or as an operator state declares them.
-func (f *stateFlags) encode(operator *holdfastv1.OperatorStateDescriptor, texts []string) ([][]byte, error) {
+func encodeKeys(d *values.Decoder, texts []string) ([][]byte, error) {
 	var keys [][]byte
 	for _, text := range texts {
-		key, err := encodeKey(f.keyType, operator, text)
+		key, err := d.EncodeKey(text)
 		if err != nil {
 			return nil, exit.Errorf(exit.Usage, "the key %w", err)
 		}
@@ -186,13 +165,10 @@ func (f *stateFlags) encode(operator *holdfastv1.OperatorStateDescriptor, texts 
 	return keys, nil
 }
 
-func (a *Commands) printGot(keyType string, answer *holdfastv1.GetResponse) error {
-	if declared(answer).value.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS {
+func (a *Commands) printGot(d *values.Decoder, answer *holdfastv1.GetResponse) error {
+	entries := decodePage(d, answer, false)
+	if d.HasTimers() {
 		return exit.Errorf(exit.Usage, "timers have no values; `holdfast state scan` prints them with their times and keys")
-	}
-	entries, err := viewEntries(keyType, declared(answer), answer.GetEntries(), false)
-	if err != nil {
-		return err
 	}
 	missing := 0
 	for _, e := range entries {
@@ -200,11 +176,11 @@ func (a *Commands) printGot(keyType string, answer *holdfastv1.GetResponse) erro
 			missing++
 		}
 	}
-	err = a.Print(map[string]any{"type": answer.GetType(), "entries": entries}, func(w io.Writer) error {
+	err := a.Print(map[string]any{"type": answer.GetType(), "entries": entries}, func(w io.Writer) error {
 		return a.writeEntries(w, entries, false)
 	})
 	if err == nil && missing > 0 {
-		return exit.Errorf(exit.NotFound, "%d of %d keys have no value; they were encoded as %s, see --key-type", missing, len(entries), keyType)
+		return exit.Errorf(exit.NotFound, "%d of %d keys have no value; they were encoded as %s, see --key-type", missing, len(entries), d.TypedAs())
 	}
 	return err
 }
@@ -232,8 +208,9 @@ func (a *Commands) stateListCommand() *cobra.Command {
 			return a.listSnapshot(ctx, f, int(limit), keysOnly)
 		}
 		var answer *holdfastv1.ScanResponse
+		var d *values.Decoder
 		err = a.WithCluster("reading the state", func(c *connect.Cluster) error {
-			page.State, err = f.selector(ctx, c, args[0])
+			page.State, d, err = f.jobState(ctx, c, args[0])
 			if err == nil {
 				answer, err = scanPage(ctx, c, page)
 			}
@@ -242,7 +219,7 @@ func (a *Commands) stateListCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.printScan(f.keyType, keysOnly, answer)
+		return a.printScan(d, keysOnly, answer)
 	})
 	return cmd
 }
@@ -273,105 +250,18 @@ func (f *stateFlags) page(limit uint32, token string, keysOnly bool) (*holdfastv
 	return &holdfastv1.ScanRequest{PageSize: limit, PageToken: raw, KeysOnly: keysOnly}, nil
 }
 
-func (a *Commands) printScan(keyType string, keysOnly bool, answer *holdfastv1.ScanResponse) error {
-	entries, err := viewEntries(keyType, declared(answer), answer.GetEntries(), keysOnly)
-	if err != nil {
-		return err
-	}
+func (a *Commands) printScan(d *values.Decoder, keysOnly bool, answer *holdfastv1.ScanResponse) error {
+	entries := decodePage(d, answer, keysOnly)
 	v := map[string]any{"type": answer.GetType(), "entries": entries}
 	next := base64.RawURLEncoding.EncodeToString(answer.GetNextPageToken())
 	if next != "" {
 		v["next_page_token"] = next
 	}
-	err = a.Print(v, func(w io.Writer) error { return a.writeEntries(w, entries, keysOnly) })
+	err := a.Print(v, func(w io.Writer) error { return a.writeEntries(w, entries, keysOnly) })
 	if err == nil && next != "" && a.Format == render.FormatTable {
 		a.Note("there are more; --page-token %s shows the next page", next)
 	}
 	return err
-}
-
-// entryView is a key and its value. A key that does not fit --key-type is
-// given as key_hex instead.
-type entryView struct {
-	// Subtask is set where it is an operator state, and Place where that is a list.
-	Subtask *uint32    `json:"subtask,omitempty"`
-	Place   *uint64    `json:"place,omitempty"`
-	Key     any        `json:"key,omitempty"`
-	KeyHex  values.Hex `json:"key_hex,omitempty"`
-	Value   any        `json:"value,omitempty"`
-	// Updated is set where the state has a TTL.
-	Updated values.Updated `json:"updated,omitempty"`
-	Found   *bool          `json:"found,omitempty"`
-	*timerView
-}
-
-func viewEntries(keyType string, d declaredState, entries []*holdfastv1.StateEntry, keysOnly bool) ([]entryView, error) {
-	out := []entryView{}
-	for _, e := range entries {
-		found := e.GetFound()
-		v := entryView{}
-		if !keysOnly {
-			v.Found = &found
-		}
-		if v.timerView, e = viewTimer(d.value, e); v.timerView != nil {
-			v.setKey(keyType, nil, e)
-			out = append(out, v)
-			continue
-		}
-		v.setKey(keyType, d.operator, e)
-		if found && !keysOnly {
-			var err error
-			if v.Value, v.Updated, err = values.DecodeState(d.value, e.GetValue()); err != nil {
-				return nil, exit.Errorf(exit.Failure, "the value of key %x: %w", e.GetKey(), err)
-			}
-		}
-		out = append(out, v)
-	}
-	return out, nil
-}
-
-func (e entryView) keyText() string {
-	text := ""
-	switch {
-	case e.Place != nil:
-		text = strconv.FormatUint(*e.Place, 10)
-	case e.Key == nil:
-		text = "hex:" + string(e.KeyHex)
-	default:
-		text = values.Text(e.Key)
-	}
-	if e.Subtask != nil {
-		text = fmt.Sprintf("%d/%s", *e.Subtask, text)
-	}
-	return text
-}
-
-func (e entryView) valueText() string {
-	if !*e.Found {
-		return "(absent)"
-	}
-	return values.Text(e.Value)
-}
-
-func (a *Commands) writeEntries(w io.Writer, entries []entryView, keysOnly bool) error {
-	t := render.Table{Header: []string{"KEY", "VALUE"}}
-	if keysOnly {
-		t.Header = t.Header[:1]
-	}
-	if len(entries) > 0 && entries[0].timerView != nil {
-		t.Header = []string{"TIME", "KEY", "NAME"}
-	}
-	for _, e := range entries {
-		switch {
-		case e.timerView != nil:
-			t.Add(e.columns()...)
-		case keysOnly:
-			t.Add(e.keyText())
-		default:
-			t.Add(e.keyText(), e.valueText())
-		}
-	}
-	return a.Table(w, t)
 }
 
 // completeStates completes --uid or --state of the job on the line.
@@ -383,13 +273,10 @@ func (a *Commands) completeStates(pick func(o *holdfastv1.Operator, d *holdfastv
 		return a.AskCluster(func(ctx context.Context, c *connect.Cluster) (out []string, err error) {
 			job, err := jobs.Describe(ctx, c, args[0])
 			seen := map[string]bool{}
-			for _, o := range job.GetSpec().GetOperators() {
-				for _, d := range everyState(o) {
-					w, about := pick(o, d)
-					if !seen[w] && strings.HasPrefix(w, word) {
-						seen[w] = true
-						out = append(out, cobra.CompletionWithDesc(w, about))
-					}
+			for _, d := range jobDecoders(job) {
+				if w, about := pick(d.Operator, d.Value); !seen[w] && strings.HasPrefix(w, word) {
+					seen[w] = true
+					out = append(out, cobra.CompletionWithDesc(w, about))
 				}
 			}
 			return out, err

@@ -1,0 +1,97 @@
+package state
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/values"
+)
+
+// selectState returns the decoder of the state that the flags name, or of the only state that fits them.
+func (f *stateFlags) selectState(where string, states []values.Decoder) (d values.Decoder, err error) {
+	uid, name := f.uid, f.state
+	if uid == "" || name == "" { // else the node says if there is no such state
+		if uid, name, err = onlyState(where, states, uid, name); err != nil {
+			return d, err
+		}
+	}
+	return f.withKeyType(values.Find(states, uid, name)), nil
+}
+
+// withKeyType applies --key-type. A broadcast state keeps the type that it declares.
+func (f *stateFlags) withKeyType(d values.Decoder) values.Decoder {
+	d.KeysAs = f.keyType
+	if own := d.OperatorState.GetMapKeyType(); values.Known(own) {
+		d.KeysAs = own
+	}
+	return d
+}
+
+// jobState finds the state of a job that the flags name.
+func (f *stateFlags) jobState(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.StateSelector, *values.Decoder, error) {
+	id, err := f.checkpointID()
+	if err != nil {
+		return nil, nil, err
+	}
+	description, err := jobs.Describe(ctx, c, job)
+	if err != nil {
+		return nil, nil, err
+	}
+	d, err := f.selectState(fmt.Sprintf("the job %q", description.GetSpec().GetName()), jobDecoders(description))
+	return &holdfastv1.StateSelector{Job: job, OperatorUid: d.Operator.GetUid(), StateName: d.Value.GetName(), CheckpointId: id}, &d, err
+}
+
+func jobDecoders(d *holdfastv1.JobDescription) []values.Decoder {
+	return values.Decoders(d.GetSpec().GetOperators(), d.GetKeyTypes())
+}
+
+func snapshotDecoders(s *holdfastv1.SnapshotDescription) []values.Decoder {
+	var operators []*holdfastv1.Operator
+	for _, o := range s.GetOperators() {
+		operators = append(operators, o.GetOperator())
+	}
+	return values.Decoders(operators, s.GetKeyTypes())
+}
+
+// modeName returns the mode of an operator state in words, or "" for nil.
+func modeName(d *holdfastv1.OperatorStateDescriptor) string {
+	if d == nil {
+		return ""
+	}
+	return strings.ToLower(strings.TrimPrefix(d.GetMode().String(), "OPERATOR_STATE_MODE_"))
+}
+
+// declarationText returns the declaration of a state for a person.
+func declarationText(d values.Decoder) string {
+	if d.OperatorState == nil {
+		return descriptorText(d.Value)
+	}
+	text := "operator " + strings.ReplaceAll(modeName(d.OperatorState), "_", "-") + " "
+	if k := d.OperatorState.GetMapKeyType(); k != "" {
+		text += k + " to "
+	}
+	text += d.OperatorState.GetType()
+	if v := d.OperatorState.GetTypeVersion(); v > 0 {
+		text += fmt.Sprintf(" version %d", v)
+	}
+	return text
+}
+
+func viewOperatorState(uid string, d *holdfastv1.OperatorStateDescriptor, entries, bytes *uint64) stateView {
+	return stateView{
+		UID: uid, Name: d.GetName(), Kind: "operator", Mode: modeName(d), Type: d.GetType(), MapKey: d.GetMapKeyType(),
+		Entries: entries, Bytes: bytes, text: declarationText(values.Decoder{OperatorState: d}),
+	}
+}
+
+// shellWord returns the name of a state as a shell takes it: those of timers begin with $.
+func shellWord(name string) string {
+	if strings.HasPrefix(name, "$") {
+		return "'" + name + "'"
+	}
+	return name
+}

@@ -1,0 +1,70 @@
+package window
+
+import (
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Layout reads the stored windows of an operator outside of its job, for tools. It is not safe for concurrent use.
+type Layout struct {
+	definition *holdfastv1.WindowDefinition
+	kind       windowKind
+	// aligned is nil for sessions and count windows.
+	aligned *Aligned
+}
+
+// Stored is an accumulator with the times that it covers, or in a count window with the numbers of its values.
+type Stored struct {
+	Window
+	Accumulator []byte
+}
+
+// LayoutOf returns the layout of the windows that a job's specification defines.
+func LayoutOf(d *holdfastv1.WindowDefinition) (_ *Layout, err error) {
+	switch {
+	case d.GetCount() > 0:
+		return &Layout{definition: d, kind: byCount}, nil
+	case d.GetGapMs() > 0:
+		return &Layout{definition: d, kind: bySession}, nil
+	}
+	var zone *time.Location
+	if d.GetTimeZone() != "" {
+		if zone, err = time.LoadLocation(d.TimeZone); err != nil {
+			return nil, err
+		}
+	}
+	duration := func(ms uint64) time.Duration { return time.Duration(ms) * time.Millisecond }
+	aligned, err := NewAligned(duration(d.GetSizeMs()), duration(d.GetSlideMs()), duration(d.GetOffsetMs()), zone)
+	if err != nil {
+		return nil, err
+	}
+	return &Layout{definition: d, kind: byTime, aligned: aligned}, nil
+}
+
+// Parts decodes a value of the state windows-TYPE. The accumulators point into b.
+func (l *Layout) Parts(typ string, b []byte) (all []Stored, err error) {
+	format := formatOf(l.kind, typ)
+	for len(b) > 0 {
+		var p Part
+		if p, b, err = format.Next(b); err != nil {
+			return nil, err
+		}
+		if l.aligned != nil {
+			p.end = l.aligned.Slice(p.Start).End
+		}
+		if !format.IsReplaced(p) {
+			all = append(all, Stored{Window{p.Start, p.end}, p.Acc})
+		}
+	}
+	return all, nil
+}
+
+// From returns the sliding or count window that begins at start.
+func (l *Layout) From(start int64) Window {
+	if l.aligned == nil {
+		return Window{start, start + int64(l.definition.Count)}
+	}
+	w, _ := l.aligned.LastOf(start)
+	return w
+}
