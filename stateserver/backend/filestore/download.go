@@ -20,6 +20,9 @@ const (
 	downloadPause = 2 * time.Second
 )
 
+// PacedBytes is the size from which the writer of a file waits for the disk (rule F19).
+const PacedBytes = 1 << 20
+
 // ErrNoRoom means that the disk has no room for a download. The file can still be read.
 var ErrNoRoom = errors.New("the disk has no room for a copy")
 
@@ -74,7 +77,10 @@ func (f *File) download(ctx context.Context, path string) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(fill(out), out.Close())
+		if err = fill(out); err == nil && f.size >= PacedBytes {
+			err = out.Sync()
+		}
+		return errors.Join(err, out.Close())
 	}
 	if f.fromPeers(ctx, func(peer Peer) error {
 		return write(func(w io.Writer) error { return f.copyFromPeer(ctx, peer, w) })

@@ -11,9 +11,11 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// disk is the file system of one tree. Nothing is synced: working state does not
+// disk is the file system of one tree. Nothing is made durable: working state does not
 // outlive the process, and what survives is uploaded. The first write below root
 // that fails, as on a full disk, loses the state; it and later ones succeed as far
 // as Pebble sees, which would otherwise try a flush for ever or end the process.
@@ -163,6 +165,14 @@ func newTableWriter(f *file) *tableWriter {
 
 // Write implements vfs.File.
 func (w *tableWriter) Write(p []byte) (int, error) { return w.buffer.Write(p) }
+
+// SyncTo implements vfs.File. It paces a large table by the disk (rule F19).
+func (w *tableWriter) SyncTo(offset int64) (full bool, err error) {
+	if offset >= filestore.PacedBytes {
+		_, err = w.File.SyncTo(offset)
+	}
+	return false, w.d.swallow(w.name, err)
+}
 
 // Close implements vfs.File.
 func (w *tableWriter) Close() (err error) {

@@ -7,6 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
+
+	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
 // formatVersion is Pebble's format of what is written, in checkpoints too. A later
@@ -26,6 +28,7 @@ func (t *tree) options() *pebble.Options {
 		FormatMajorVersion:          formatVersion,
 		DisableWAL:                  true, // a checkpoint is what survives, not the working state
 		NoSyncOnClose:               true,
+		BytesPerSync:                filestore.PacedBytes,
 		MemTableStopWritesThreshold: memTables,
 		L0CompactionThreshold:       8,  // four overlapping flushes, as in RocksDB
 		L0CompactionFileThreshold:   64, // or keys that arrive in order would pile up there
