@@ -88,11 +88,14 @@ func (l *lookup) begin(cfg *keyedstate.SpaceConfig, named int, lengths []uint32,
 	return keys, nil
 }
 
-// read looks the keys up in the order of the trees. While reads wait for a disk or a network, several workers share the keys.
+// read sorts the keys and looks them up. While reads wait for a disk or a network, several workers share the keys.
 func (l *lookup) read(s *State) (err error) {
 	l.order.sort(func(at uint32) []byte { return l.keys[at] })
 	l.rows = append(l.rows[:0], make([]row, len(l.keys))...)
 	n, slowBefore, iterate := 1, s.slowReads.Load(), len(l.keys) >= iterateKeys && l.isLarge(s)
+	if iterate {
+		slices.Reverse(l.order) // Pebble takes ascending seeks for a scan, and reads ahead
+	}
 	if l.parallel {
 		n = min(len(l.keys), maxWorkers)
 	}

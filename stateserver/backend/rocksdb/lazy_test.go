@@ -145,6 +145,17 @@ func TestView_ReadsLittleForOneKey(t *testing.T) {
 	require.NoError(t, c.read(v))
 }
 
+func TestGet_DoesNotReadAhead(t *testing.T) {
+	c := newCheckpointed(t)
+	s := c.restore(newHost(t, t.TempDir()))
+	s.lookup.large, s.lookup.known = true, largeAgain
+	maps.DeleteFunc(c.want, func(key, _ string) bool { return !strings.HasSuffix(key, "000") && !strings.HasSuffix(key, "500") })
+	require.NoError(t, c.read(s))
+	if read := c.files.read.Load(); read > int64(c.files.written)/2 {
+		t.Errorf("%d of %d bytes were read for %d keys", read, c.files.written, len(c.want))
+	}
+}
+
 // The restore point is subsumed and deleted while no table is on the disk, and then the host dies.
 func TestRestore_CheckpointsWithoutLocalTables(t *testing.T) {
 	for _, incremental := range []bool{true, false} {
