@@ -396,6 +396,11 @@ bench-connectors: ## PostgreSQL, Parquet, Avro and CSV beside Flink (FLINK_LIB),
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes
 	go test ./integration/sinks -run='^$$' -bench=Checkpoint_Backlog -benchtime=1x $(TEST_ARGS)
 
+LARGE_STATE_TURNS ?= holdfast:0.12,flink:0.12,holdfast:1.2,flink:1.2,holdfast:12,flink:12
+.PHONY: bench-large-state
+bench-large-state: ## recovery, checkpoints and throughput with up to 12 GB of state, beside Flink: 30 minutes, 40 GB of disk
+	integration/largestate/run.sh $(LARGE_STATE_TURNS) $(TEST_ARGS)
+
 .PHONY: bench-large
 bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache of an eighth of them: minutes
 	bin/holdfast bench path --backends rocksdb --keys 10000000 --cache-mb 40 --batches 50

@@ -28,7 +28,7 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python connectors)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python connectors large-state)
 # The groups of integration/nexmark/README.md that are published. Quix Streams gets fewer events, because it takes minutes for more.
 nexmark=(
   'nodes,nodes-released/idle/2000000/3'
@@ -53,6 +53,10 @@ for name in "${@:-${order[@]}}"; do
   fi
   if [ "$name" = connectors ]; then
     make -s bench-connectors NEXMARK_ARGS="-report docs/figures/connectors.json ${NEXMARK_ARGS:-}"
+    continue
+  fi
+  if [ "$name" = large-state ]; then
+    make -s bench-large-state TEST_ARGS="-report $PWD/docs/figures/large-state.json"
     continue
   fi
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }

@@ -216,6 +216,29 @@ def connectors() -> str:
     return "\n\n".join(parts)
 
 
+def large_state() -> str:
+    """A column for each turn of the benchmark of large state."""
+    if not (report := result("large-state")):
+        return ""
+    changes = {"program": "a killed program", "host": "a killed host", "version": "a new version", "rescale": "a rescale"}
+    columns: dict[str, dict[str, str]] = {}
+    for r in report["results"]:
+        cells = {f"no output after {what}": f"{number(r['pause_seconds'][c])} s" for c, what in changes.items() if c in r["pause_seconds"]}
+        cells["records a second"] = number(r["records_per_second"])
+        cells["records per core-second"] = number(r["records_per_core_second"])
+        if r["system"] == "holdfast":
+            for change, what in changes.items():
+                cells[f"throughput after {what}, against before"] = number(r["records_per_second_after"][change] / r["records_per_second"])
+            times = sorted(r["checkpoint_ms"])
+            cells["checkpoint at equal change: median (longest)"] = f"{number(times[len(times) // 2])} ms ({number(times[-1])})"
+            cells["peak memory of a node"] = f"{number(r['node_memory_bytes'] / 2**20)} MiB"
+            cells["downloads for a query of one key, with empty disks"] = f"{number(r['cold_query_bytes'] / 1e6)} MB"
+        columns[f"{r['system'].title()}, {r['gb']:g} GB"] = cells
+    names = dict.fromkeys(name for cells in columns.values() for name in cells)
+    rows = [[name, *(cells.get(name, "") for cells in columns.values())] for name in names]
+    return f"{machines({'large-state': report})} [Raw result](figures/large-state.json).\n\n{markdown(['', *columns], rows)}"
+
+
 def headline() -> str:
     """The few figures of the README."""
     rows = []
@@ -253,7 +276,7 @@ def replace(text: str, name: str, new: str) -> str:
 
 def main() -> None:
     pages = {
-        DOCS / "performance.md": {"nexmark": nexmark(), "connectors": connectors(), "figures": table(), "jobs": jobs()},
+        DOCS / "performance.md": {"nexmark": nexmark(), "connectors": connectors(), "large state": large_state(), "figures": table(), "jobs": jobs()},
         DOCS.parent / "README.md": {"headline": headline()},
     }
     for page, tables in pages.items():

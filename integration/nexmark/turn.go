@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/nexmark/oracle"
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // turn is the record of one system running one row once. Its figures cover the second half of the input.
@@ -87,10 +88,10 @@ type meter struct {
 }
 
 func (m *meter) mark() error {
-	program, programErr := processorTime(m.program...)
-	nodes, nodesErr := processorTime(m.nodes...)
-	database, databaseErr := processorTime(m.database...)
-	m.marks = append(m.marks, mark{time.Now(), program, nodes, database, compilerTime(m.program...)})
+	program, programErr := machine.ProcessorTime(m.program...)
+	nodes, nodesErr := machine.ProcessorTime(m.nodes...)
+	database, databaseErr := machine.ProcessorTime(m.database...)
+	m.marks = append(m.marks, mark{time.Now(), program, nodes, database, machine.CompilerTime(m.program...)})
 	m.sample()
 	return errors.Join(programErr, nodesErr, databaseErr)
 }
