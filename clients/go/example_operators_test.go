@@ -53,14 +53,14 @@ func ExampleFlatMap() {
 	defer stop()
 	lines := holdfasttest.NewInput[string](test)
 
-	words := holdfast.FlatMap(lines.Stream, "split", holdfast.FlatMapFunc[string, string](func(line string, out holdfast.Collector[string]) error {
+	words := holdfast.FlatMap(lines.Stream, "split", holdfast.FlatMapOf(func(line string, out holdfast.Collector[string]) error {
 		for word := range strings.FieldsSeq(line) {
 			out.Collect(word)
 		}
 		return nil
 	}))
-	long := holdfast.Filter(words, "long", holdfast.FilterFunc[string](func(word string) (bool, error) { return len(word) > 2, nil }))
-	upper := holdfast.Map(long, "upper", holdfast.MapFunc[string, string](func(word string) (string, error) { return strings.ToUpper(word), nil }))
+	long := holdfast.Filter(words, "long", holdfast.FilterOf(func(word string) (bool, error) { return len(word) > 2, nil }))
+	upper := holdfast.Map(long, "upper", holdfast.MapOf(func(word string) (string, error) { return strings.ToUpper(word), nil }))
 
 	out := holdfasttest.NewOutput(test, upper)
 	lines.Send("that is the question")

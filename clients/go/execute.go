@@ -3,6 +3,8 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"log"
+	"os"
 
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -45,6 +47,15 @@ func (e *StatusError) Error() string { return (*slot.FatalError)(e).Error() }
 // program was told to stop. Any other error means that the program cannot run as it is written or configured.
 func (e *StreamExecutionEnvironment) Execute(ctx context.Context, name string) error {
 	return publicError(e.job.Execute(ctx, name))
+}
+
+// Main calls [StreamExecutionEnvironment.Execute], and returns when the job has FINISHED. Otherwise it logs the error and exits the
+// process with the error's [ExitCode], without running deferred functions.
+func (e *StreamExecutionEnvironment) Main(name string) {
+	if err := e.Execute(context.Background(), name); err != nil {
+		log.Print(err)
+		os.Exit(ExitCode(err))
+	}
 }
 
 // publicError replaces the engine's error types with those of this package.

@@ -8,17 +8,26 @@ type MapFunc[IN, OUT any] func(value IN) (OUT, error)
 // Map implements MapFunction.
 func (f MapFunc[IN, OUT]) Map(value IN) (OUT, error) { return f(value) }
 
+// MapOf returns fn as a [MapFunc]. Unlike a conversion, it infers the types.
+func MapOf[IN, OUT any](fn func(IN) (OUT, error)) MapFunc[IN, OUT] { return fn }
+
 // FlatMapFunc adapts a plain function to [FlatMapFunction].
 type FlatMapFunc[IN, OUT any] func(value IN, out Collector[OUT]) error
 
 // FlatMap implements FlatMapFunction.
 func (f FlatMapFunc[IN, OUT]) FlatMap(value IN, out Collector[OUT]) error { return f(value, out) }
 
+// FlatMapOf returns fn as a [FlatMapFunc]. Unlike a conversion, it infers the types.
+func FlatMapOf[IN, OUT any](fn func(IN, Collector[OUT]) error) FlatMapFunc[IN, OUT] { return fn }
+
 // FilterFunc adapts a plain function to [FilterFunction].
 type FilterFunc[T any] func(value T) (bool, error)
 
 // Filter implements FilterFunction.
 func (f FilterFunc[T]) Filter(value T) (bool, error) { return f(value) }
+
+// FilterOf returns fn as a [FilterFunc]. Unlike a conversion, it infers the type.
+func FilterOf[T any](fn func(T) (bool, error)) FilterFunc[T] { return fn }
 
 // ProcessFunc adapts a plain function to [KeyedProcessFunction].
 type ProcessFunc[K Key, IN, OUT any] func(value IN, key K, out Collector[OUT]) error

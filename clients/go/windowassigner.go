@@ -12,6 +12,12 @@ type TimeWindow struct {
 	End   int64 `json:"end"`
 }
 
+// StartTime returns Start as a time in UTC.
+func (w TimeWindow) StartTime() time.Time { return time.UnixMilli(w.Start).UTC() }
+
+// EndTime returns End as a time in UTC.
+func (w TimeWindow) EndTime() time.Time { return time.UnixMilli(w.End).UTC() }
+
 // MaxTimestamp returns the last millisecond of the window, which is the timestamp of the window's results.
 func (w TimeWindow) MaxTimestamp() int64 { return w.End - 1 }
 

@@ -126,6 +126,11 @@ func (f ProcessWindowFunc[K, IN, OUT]) Process(key K, window TimeWindow, element
 	return f(key, window, elements, out)
 }
 
+// ProcessWindowOf returns fn as a [ProcessWindowFunc]. Unlike a conversion, it infers the types.
+func ProcessWindowOf[K Key, IN, OUT any](fn func(K, TimeWindow, []IN, Collector[OUT]) error) ProcessWindowFunc[K, IN, OUT] {
+	return fn
+}
+
 // ProcessWindow calls fn with all values of each window. The cluster stores every value until then, so [AggregateWindow] needs
 // less space. [ValueStateDescriptor] lists the types that T may be.
 func ProcessWindow[K Key, T, OUT any](w *WindowedStream[K, T], uid string, fn ProcessWindowFunction[K, T, OUT]) *DataStream[OUT] {
