@@ -15,6 +15,7 @@ from .errors import JobProgramError
 Duration = timedelta | int
 """A timedelta, or a number of ms."""
 
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 EARLIEST, LATEST = -62_135_510_400_000, 253_402_214_400_000  # what datetime has in every zone, about
 
 
@@ -46,6 +47,16 @@ class TimeWindow(_Span):
 
     is_revision = False
     replaces = ()  # type: tuple[TimeWindow, ...]
+
+    @property
+    def start_time(self) -> datetime:
+        """`start` as a datetime in UTC."""
+        return EPOCH + timedelta(milliseconds=self.start)
+
+    @property
+    def end_time(self) -> datetime:
+        """`end` as a datetime in UTC."""
+        return EPOCH + timedelta(milliseconds=self.end)
 
     def max_timestamp(self) -> int:
         """The last ms in it, which is the timestamp of its results."""

@@ -1,6 +1,6 @@
 """Adds up each customer's orders by day. Run it in this directory: holdfast run --local -- python job.py"""
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta
 from decimal import Decimal
 
 import holdfast as hf
@@ -15,7 +15,7 @@ class Order:
 
 @hf.windowed(hf.TumblingEventTimeWindows.of(timedelta(days=1)), total=hf.Sum(lambda order: order.amount))
 def daily(customer: str, window: hf.TimeWindow, total: Decimal) -> dict:
-    return {"day": datetime.fromtimestamp(window.start / 1000, timezone.utc).date(), "customer": customer, "total": total}
+    return {"day": window.start_time.date(), "customer": customer, "total": total}
 
 
 env = hf.StreamExecutionEnvironment()

@@ -2,7 +2,7 @@
 import asyncio
 import json
 from dataclasses import dataclass, replace
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta
 from decimal import Decimal
 from os import environ
 from urllib.request import urlopen
@@ -38,8 +38,7 @@ def running_total(order: Order, total: hf.ValueState) -> Order:
 
 @hf.windowed(hf.TumblingEventTimeWindows.of(timedelta(minutes=1)), revenue=hf.Sum(lambda order: order.amount), orders=hf.Count())
 def per_minute(customer: int, window: hf.TimeWindow, revenue: Decimal, orders: int) -> dict:
-    minute = datetime.fromtimestamp(window.start / 1000, timezone.utc)
-    return {"customer_id": customer, "minute": minute, "revenue": revenue, "orders": orders}
+    return {"customer_id": customer, "minute": window.start_time, "revenue": revenue, "orders": orders}
 
 
 env = hf.StreamExecutionEnvironment().enable_strict_time()
