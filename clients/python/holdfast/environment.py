@@ -94,6 +94,8 @@ class StreamExecutionEnvironment(Settings):
             raise JobProgramError("from_source takes no watermarks: call assign_timestamps_and_watermarks after it")
         uid = uid or ("source" if self.free_uid("source") == "source" else further_uid(source))
         node = self.add(Node(uid, f"Source: {uid}", source=source, deserializer=deserializer))
+        if isinstance(deserializer, JsonDeserializationSchema):
+            node.row_type = deserializer._row_type
         if not is_on_nodes(node):
             return DataStream(self, node)
         taker = take_records(self, node)

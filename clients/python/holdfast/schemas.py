@@ -14,6 +14,7 @@ from .errors import JobProgramError
 
 NO_VALUE: Any = object()
 """What a deserializer of the client returns for a record that is to be left out."""
+CLASSES = msgspec.inspect.DataclassType, msgspec.inspect.StructType, msgspec.inspect.NamedTupleType, msgspec.inspect.CustomType
 NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # how such a float begins in msgpack
 
 
@@ -53,6 +54,7 @@ class JsonDeserializationSchema:
         except (TypeError, NameError) as error:
             raise JobProgramError(f"JsonDeserializationSchema cannot read the type {type!r}: {error}") from None
         self._has_defaults = has_class_defaults(info)
+        self._row_type = type if isinstance(info, CLASSES) else None  # state can hold a class only if it is declared
 
     def deserialize(self, data: bytes | str) -> Any:
         """Reads one JSON text, for use in a deserializer of your own. Raises ValueError with the cause."""

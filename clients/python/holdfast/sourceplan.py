@@ -39,7 +39,7 @@ def further_uid(source: Any) -> str:
 
 def take_records(env: Graph, source: Node) -> Node:
     """Adds the operator that takes the records of a source on the nodes, and deserializes them. `settle` names it."""
-    node, given = env.add(Node("", "Map: ", starts_chain=True)), source.deserializer
+    node, given = env.add(Node("", "Map: ", starts_chain=True, row_type=source.row_type)), source.deserializer
     if given is None or isinstance(given, type) or get_origin(given):
         if _format(source.source).startswith("debezium") and parts(given)[0] is not Change:
             given = Change if given is None else Change[given]  # type: ignore[valid-type]

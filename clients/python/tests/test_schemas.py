@@ -214,3 +214,14 @@ def test_null_records_are_left_out_and_a_bad_one_fails_alone(monkeypatch):
         job.begin(*texts).task.run(0, len(texts), ())
         assert job.task.outputs[0].rows == ["1", "nan", "None"]
         assert job.task.failed_records() == failed
+
+
+@pytest.mark.parametrize("on_nodes", [False, True])
+@pytest.mark.parametrize("type_, declared", [(Line, True), (Model, True), (dict, False)])
+def test_a_join_knows_the_class_of_the_schema(on_nodes, type_, declared):
+    env = hf.StreamExecutionEnvironment("node.invalid:1")
+    source = hf.KafkaSource("lines", {"bootstrap.servers": "kafka.invalid:9092"}, on_nodes=on_nodes)
+    lines = env.from_source(source, hf.JsonDeserializationSchema(type_)).key_by(str)
+    lines.interval_join(lines).between(0, 1).process(lambda left, right: left, uid="join").print()
+    (join,) = [operator for operator in env.job_spec("job").operators if operator.uid == "join"]
+    assert list(join.definition.wrapped_states) == ([] if declared else ["left-values", "right-values"])
