@@ -40,6 +40,7 @@ public final class StreamExecutionEnvironment {
 
     /** A new environment. What the program does not set comes from HOLDFAST_* and from the file that HOLDFAST_CONFIG names. */
     public static StreamExecutionEnvironment getExecutionEnvironment() {
+        Program.findSourceFileClasses();
         return new StreamExecutionEnvironment();
     }
 

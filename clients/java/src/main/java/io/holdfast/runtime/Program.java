@@ -18,12 +18,25 @@ public final class Program {
 
     private Program() {}
 
-    /** A hash of the jar, or of the classes in the directory, of the code that has called the client. */
-    static String release() throws IOException, GeneralSecurityException, URISyntaxException {
-        CodeSource code = StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE).walk(frames -> frames
+    /** Returns the class that has called the client. */
+    private static Class<?> caller() {
+        return StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE).walk(frames -> frames
                 .<Class<?>>map(StackWalker.StackFrame::getDeclaringClass)
                 .filter(type -> !type.getName().matches("io\\.holdfast\\.(runtime\\.\\w+|StreamExecutionEnvironment|AttachedJob)"))
-                .findFirst().orElse(Program.class)).getProtectionDomain().getCodeSource();
+                .findFirst().orElse(Program.class));
+    }
+
+    /** Lets the client find the classes of {@code java Job.java} by name. The launcher of Java 17 sets no context class loader. */
+    public static void findSourceFileClasses() {
+        Thread thread = Thread.currentThread();
+        if (System.getProperty("jdk.launcher.sourcefile") != null && thread.getContextClassLoader() == ClassLoader.getSystemClassLoader()) {
+            thread.setContextClassLoader(caller().getClassLoader());
+        }
+    }
+
+    /** A hash of the jar, or of the classes in the directory, of the code that has called the client. */
+    static String release() throws IOException, GeneralSecurityException, URISyntaxException {
+        CodeSource code = caller().getProtectionDomain().getCodeSource();
         // Classes in a jar within a jar have no file of their own.
         Path root = code != null && code.getLocation().getProtocol().equals("file") ? Path.of(code.getLocation().toURI())
                 : Path.of(System.getProperty("java.class.path").split(File.pathSeparator)[0]);
