@@ -151,6 +151,10 @@ test-java-cluster: build ## the Java client with nodes and a real Kafka, its exa
 	HOLDFAST_TEST_JAVA_INSTALL=1 HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e \
 	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestJava_' $(TEST_ARGS)
 
+.PHONY: test-examples
+test-examples: build ## every recipe of the cookbook in each of its languages
+	HOLDFAST_TEST_BIN=$(CURDIR)/bin scripts/gotest.sh cookbook $(INTEGRATION_LIMIT) ./integration/e2e/cookbook -- $(CLUSTER_FLAGS) $(TEST_ARGS)
+
 .PHONY: test-compat
 test-compat: build-bench venv-python ## what releases offered to users and what they stored (limit UNIT_LIMIT)
 	CGO_ENABLED=0 go build -o bin/compat-program ./compat/programs/go
@@ -408,7 +412,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: needs-test check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages model sample test ## what CI runs: static checks first, tests last
+verify: needs-test check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages lint-examples test-examples model sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
@@ -425,6 +429,10 @@ lint-typescript: $(TOOLS)/buf ## types and style of the TypeScript client, and i
 .PHONY: lint-java
 lint-java: ## warnings and style of the Java client, and its generated code equals a fresh generation
 	$(MAKE) -C clients/java lint
+
+.PHONY: lint-examples
+lint-examples: ## style and types of the cookbook's Python and TypeScript
+	$(MAKE) -C examples lint
 
 .PHONY: check-alerts
 check-alerts: $(TOOLS)/promtool ## the alert rules of docs/alerts.yaml, with a healthy and a stuck job

@@ -43,6 +43,7 @@ var mayImport = map[string][]string{
 	"clients":     {"proto", "keyedstate"},
 	"cmd":         {"proto", "keyedstate", "coordinator", "raftstore", "stateserver", "clients"},
 	"integration": {"proto", "keyedstate", "coordinator", "raftstore", "stateserver", "clients", "cmd"},
+	"examples":    {"clients"},
 	"compat":      {"proto", "clients"},
 }
 

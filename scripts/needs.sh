@@ -45,6 +45,7 @@ look() {
   need 'xz, to unpack the stored data of releases' 'apt-get install xz-utils' has xz
   need 'PostgreSQL 13 or newer' 'apt-get install postgresql' eval 'has initdb || ls /usr/lib/postgresql/*/bin/initdb'
   need PgBouncer 'apt-get install pgbouncer' eval 'has pgbouncer || ls /usr/sbin/pgbouncer'
+  need 'curl, to test the cookbook' 'apt-get install curl' has curl
   need 'openssl, to test the commands of docs/security.md' 'apt-get install openssl' has openssl
 }
 

@@ -15,12 +15,13 @@ JARS = $$(cat $(OUT)/classpath)
 
 GENERATED := $(shell find src/generated -name '*.java')
 SOURCES := $(shell find src/main -name '*.java')
+RECIPES := $(wildcard ../../examples/*/*.java)
 TESTS := $(shell find src/test/java examples -name '*.java')
 
 # Flags for JUnit's console, as in: make test TEST_ARGS='-m io.holdfast.JobsTest$$Local#sum'
 TEST_ARGS ?= --scan-classpath $(OUT)/test-classes
 
-.PHONY: build classes test lint proto
+.PHONY: build classes test lint proto docs
 build: $(OUT)/test-classes/.built
 
 # The client without its tests.
@@ -34,8 +35,14 @@ test: build
 # CheckpointExample is left as its authors wrote it.
 lint: build $(OUT)/lint-classpath
 	java $(QUICK) -cp $$(cat $(OUT)/lint-classpath) com.puppycrawl.tools.checkstyle.Main -c checkstyle.xml src/main/java src/test/java \
-	  $$(find ../../integration/nexmark/java -name '*.java')
+	  $(RECIPES) $$(find ../../integration/nexmark/java -name '*.java')
+	$(JAVAC) $(STRICT) -cp $(OUT)/classes:$(JARS) -d $(OUT)/recipes $(RECIPES)
 	scripts/generate.sh check
+
+DOCS ?= $(OUT)/docs
+docs: classes
+	javadoc $(addprefix -J,$(QUICK)) -quiet -Xdoclint:none -notimestamp -encoding UTF-8 -doctitle 'Holdfast for Java' -d $(DOCS) \
+	  -cp $(OUT)/classes:$(JARS) -sourcepath src/main/java -subpackages io.holdfast -exclude io.holdfast.runtime
 
 proto:
 	scripts/generate.sh

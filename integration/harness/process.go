@@ -302,7 +302,7 @@ var programs = map[string]program{
 	CustomBuild:                   {pkg: "./stateserver/backend/example/holdfastd-bolt", unshipped: true},
 	"holdfast":                    {pkg: "./cmd/holdfast"},
 	"holdfast-example-checkpoint": {pkg: "./clients/go/examples/checkpoint"},
-	"holdfast-example-backend":    {pkg: "./clients/go/examples/backend", unshipped: true},
+	"holdfast-example-backend":    {pkg: "./examples/serve-state", unshipped: true},
 	"holdfast-example-payments":   {pkg: "./clients/go/examples/payments", unshipped: true},
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
 // TestQueries_Languages runs the tests of the other clients, with TLS and with one dead node among their addresses.
@@ -41,15 +42,12 @@ func TestQueries_WebBackend(t *testing.T) {
 	if harness.AllTLS() {
 		t.Skip("this scenario uses a REST port without TLS")
 	}
-	r := newRig(t, harness.Options{Size: 1, Flags: []string{"--rest-listen", "127.0.0.1:0"}})
-	example := harness.Binary(t, "holdfast-example-backend")
-	harness.StartProgram(t, example, []string{"job"}, r.Addresses())
-	web := harness.StartProgram(t, example, []string{"serve", "127.0.0.1:0"}, r.Addresses())
-	r.await("the address of the backend", func() bool { return strings.HasSuffix(web.Output(), "\n") })
-	url := strings.TrimSpace(web.Output()) + "/customers"
-	r.wantHTTP(url+"/7/items/apple", 200, `"Key":7,"Value":[1-9]`)
-	r.wantHTTP(url+"/7", 200, `"Value":\d+[05]0,`)
-	r.wantHTTP(url, 200, `("Key".*){10}"Next":""`)
+	r := newRig(t, harness.Options{Size: 1, Files: true, Flags: []string{"--rest-listen", "127.0.0.1:0"}})
+	orders, address := filepath.Join(r.FilesDir(), "orders"), testport.Free(t, 1)[0]
+	require.NoError(t, os.CopyFS(orders, os.DirFS(filepath.Join(harness.ModuleRoot(t), "examples", "serve-state", "orders"))))
+	harness.StartProgram(t, harness.Binary(t, "holdfast-example-backend"), []string{orders, address}, r.Addresses())
+	url := "http://" + address + "/customers"
+	r.wantHTTP(url+"/7/items/apple", 200, `^2\n$`)
 	r.wantHTTP(url+"/70", 404, "")
 
 	var node struct {

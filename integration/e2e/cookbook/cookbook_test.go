@@ -1,0 +1,124 @@
+package cookbook
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
+)
+
+// languages has the pattern of each language's source file, and the program that runs it.
+var languages = map[string]struct{ file, launcher string }{
+	"python":     {"job.py", "python3"},
+	"go":         {"main.go", "./job"},
+	"java":       {"*.java", "java"},
+	"typescript": {"job.ts", "npx"},
+}
+
+// endless are the recipes that run until Ctrl-C.
+var endless = []string{"enrich", "backfill", "serve-state"}
+
+func TestCookbook_CommandsGiveTheExpectedOutput(t *testing.T) {
+	root := harness.ModuleRoot(t)
+	env := setUp(t, root)
+	for _, readme := range glob(t, root, "examples/*/README.md") {
+		dir := filepath.Dir(readme)
+		t.Run(filepath.Base(dir), func(t *testing.T) {
+			t.Parallel()
+			t.Cleanup(func() { require.NoError(t, errors.Join(os.RemoveAll(dir+"/job"), os.RemoveAll(dir+"/.holdfast"))) })
+			for name, language := range languages { // one at a time, since they share the directory of their node
+				if len(glob(t, dir, language.file)) > 0 {
+					t.Run(name, func(t *testing.T) { recipe{t, dir, env}.check(language.launcher) })
+				}
+			}
+		})
+	}
+}
+
+// setUp builds the clients, and returns the environment of a reader who has installed them.
+func setUp(t *testing.T, root string) []string {
+	bin := harness.RequireEnv(t, harness.EnvBin)[0]
+	if out, err := exec.Command("make", "-C", filepath.Join(root, "examples")).CombinedOutput(); err != nil {
+		t.Fatalf("make -C examples: %v\n%s", err, out)
+	}
+	return append(os.Environ(),
+		"PATH="+bin+":"+root+"/build/venv-python/bin:"+os.Getenv("PATH"),
+		"PYTHONPATH="+root+"/clients/python",
+		"CLASSPATH="+root+"/build/java/classes:"+read(t, root, "build/java/classpath"),
+		"no_proxy=127.0.0.1",
+	)
+}
+
+type recipe struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+// check runs the README's command for one language. If the README also has a curl command, the output of curl counts.
+func (r recipe) check(launcher string) {
+	t, patience := r.t, 5*harness.Patience() // the command may have to compile
+	readme := strings.ReplaceAll(read(t, r.dir, "README.md"), "localhost:8000", testport.Free(t, 1)[0])
+	line := regexp.MustCompile(`(?m)^.*holdfast run .* -- ` + launcher + `.*$`).FindString(readme)
+	if line == "" {
+		t.Fatalf("the README has no command that runs %s", launcher)
+	}
+	stdout, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
+	require.NoError(t, err)
+	defer stdout.Close()
+	ctx, interrupt := context.WithTimeout(t.Context(), patience)
+	job := r.command(ctx, line)
+	job.Stdout, job.Stderr = stdout, t.Output()
+	require.NoError(t, job.Start())
+	stop := func() { interrupt(); _ = job.Wait() } // an interrupted command fails
+	defer stop()
+
+	want := read(t, r.dir, "expected.txt")
+	if curl := regexp.MustCompile(`(?m)^curl .*$`).FindString(readme); curl != "" {
+		answers := func() string { out, _ := r.command(t.Context(), curl).Output(); return string(out) } // curl fails until the server listens
+		await.Until(t, patience, "the answers\n"+want, func() bool { return answers() == want }, answers)
+		return
+	}
+	output := func() string { return read(t, stdout.Name()) }
+	if slices.Contains(endless, filepath.Base(r.dir)) {
+		await.Until(t, patience, "the output\n"+want, func() bool { return strings.Count(output(), "\n") >= strings.Count(want, "\n") }, output)
+		stop()
+	} else {
+		require.NoError(t, job.Wait())
+	}
+	if got := output(); !slices.Equal(slices.Sorted(strings.Lines(got)), slices.Sorted(strings.Lines(want))) {
+		t.Errorf("%s printed\n%s\nwant, in any order:\n%s", line, got, want)
+	}
+}
+
+// command returns a line of a shell. The end of ctx interrupts it as Ctrl-C would.
+func (r recipe) command(ctx context.Context, line string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "bash", "-c", line)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = r.dir, r.env, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	cmd.WaitDelay = harness.Patience()
+	return cmd
+}
+
+func read(t *testing.T, path ...string) string {
+	content, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(content)
+}
+
+func glob(t *testing.T, dir, pattern string) []string {
+	paths, err := filepath.Glob(filepath.Join(dir, pattern))
+	require.NoError(t, err)
+	return paths
+}
