@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
 )
 
@@ -172,7 +173,10 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 		return err
 	}
 	defer c.Close()
-	r := &runner{app: a, cluster: c, jobName: f.job}
+	r := &runner{app: a, cluster: c, jobName: f.job, events: a.Stdout}
+	if base.Stdout != nil { // the program has stdout to itself
+		r.events, a.Style = a.Stderr, render.StyleFor(a.Stderr)
+	}
 	if err := r.lookBefore(ctx); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -42,6 +43,8 @@ type runner struct {
 	app        *Commands
 	cluster    *connect.Cluster
 	supervisor *supervise.Supervisor
+	// events receives the lines of text about processes and the job.
+	events io.Writer
 	// jobName is --job, or "": then the job is the one that appears.
 	jobName string
 	// before has the jobs that existed before the run, by id, and whether
@@ -350,7 +353,7 @@ func (r *runner) line(v runLine, format string, args ...any) {
 		_ = render.JSONLine(r.app.Stdout, v) // a closed stdout does not end the operators
 		return
 	}
-	fmt.Fprintf(r.app.Stdout, "%s  %s\n", r.app.Style.Dim(now.Format("15:04:05.000")), fmt.Sprintf(format, args...))
+	fmt.Fprintf(r.events, "%s  %s\n", r.app.Style.Dim(now.Format("15:04:05.000")), fmt.Sprintf(format, args...))
 }
 
 // event prints what the supervisor tells.
