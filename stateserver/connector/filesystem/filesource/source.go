@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,6 +67,9 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 	if s.format, err = fileformat.ForSource(spec.Properties, &s.Settings, &s.times); err != nil {
 		return nil, err
 	}
+	if s.EventTime, err = timeColumn(s.EventTime, spec.Properties["columns"]); err != nil {
+		return nil, err
+	}
 	if n := len(spec.Topics); n == 0 || n > maxPaths {
 		return nil, fmt.Errorf("a file source must have 1 to %d paths, got %d; use a pattern for more files", maxPaths, n)
 	}
@@ -77,6 +81,22 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 		s.paths = append(s.paths, p)
 	}
 	return s, nil
+}
+
+// timeColumn returns the name that the column of event time has in rows. Declared columns may be spelled differently than in the file.
+func timeColumn(name, declaration string) (string, error) {
+	if name == "" || declaration == "" {
+		return name, nil
+	}
+	columns, err := rows.ParseColumns(declaration)
+	names := columns.Names()
+	if err != nil || slices.Contains(names, name) {
+		return name, err
+	}
+	if i := slices.IndexFunc(names, func(n string) bool { return rows.Fold(n) == rows.Fold(name) }); i >= 0 {
+		return names[i], nil
+	}
+	return "", fmt.Errorf("event-time names the column %q, but the source reads only %.300q; add the column to the type of the rows", name, strings.Join(names, ", "))
 }
 
 func (s *fileSource) bounded() bool { return s.Watch == 0 }
