@@ -412,7 +412,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: needs-test check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages lint-examples test-examples model sample test ## what CI runs: static checks first, tests last
+verify: needs-test check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages lint-examples site test-examples model sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
@@ -456,6 +456,14 @@ docs: ## write the reference pages of the configuration, the metrics and the con
 	go test ./internal/rows/fileformat -run Page_HasEveryProperty -count=1 -update
 	go test ./stateserver/daemon -run _PageIsThe -count=1 -update
 	go generate ./internal/dashboard
+
+.PHONY: site
+site: ## the manual with search and API references, into build/site/html; fails on a broken link
+	$(MAKE) -C site
+
+.PHONY: serve-site
+serve-site: site ## the same, served at localhost:8001
+	python3 -m http.server --bind 127.0.0.1 --directory build/site/html 8001
 
 .PHONY: fmt
 fmt: fix-fmt ## the same as fix-fmt

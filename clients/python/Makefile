@@ -37,9 +37,10 @@ check: $(VENV) ## style, types, and the messages as the protos give them
 proto: $(VENV) ## generate holdfast/_proto from the public protos
 	$(PYTHON) scripts/proto.py
 
+DOCS ?= $(TOP)/build/python-docs
 .PHONY: docs
-docs: $(VENV) ## reference documentation from the docstrings into build/python-docs
-	$(PYTHON) -m pdoc --docformat markdown --output-directory $(TOP)/build/python-docs holdfast
+docs: $(VENV) ## reference documentation from the docstrings into DOCS
+	PYTHONPATH=. $(PYTHON) scripts/docs.py $(DOCS)
 
 $(VENV): requirements-dev.txt requirements-build.txt
 $(BUILD): requirements-build.txt

@@ -11,7 +11,7 @@ public abstract class ProcessWindowFunction<I, O, K, W extends Window> extends A
         /** The window. */
         public abstract W window();
 
-        /** As {@link TimerService#currentWatermark}. */
+        /** As {@link io.holdfast.time.TimerService#currentWatermark}. */
         public abstract long currentWatermark();
 
         /** Reports whether this result replaces an earlier one: see {@link io.holdfast.time.Revision}. */

@@ -1,0 +1,120 @@
+# Paths are those of the repository, except for reference/ and api/, which are generated.
+site_name: Holdfast
+site_description: Stateful stream processing for Go, Python, Java and TypeScript
+copyright: Apache-2.0
+docs_dir: pages
+site_dir: html
+use_directory_urls: false
+validation: false # check.py checks the result, including the API references
+extra_css: [site/site.css]
+
+theme:
+  font: false
+  icon: {logo: lucide/anchor}
+  features: [navigation.tabs, navigation.sections, navigation.footer, content.code.copy, content.tabs.link, search.highlight]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default, toggle: {icon: lucide/sun, name: Switch to dark mode}}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate, toggle: {icon: lucide/moon, name: Switch to light mode}}
+
+markdown_extensions:
+  - attr_list
+  - tables
+  - sane_lists
+  - pymdownx.escapeall
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - pymdownx.tabbed: {alternate_style: true}
+  - toc: {permalink: true, toc_depth: 3, slugify: {object: pymdownx.slugs.slugify, kwds: {case: lower}}} # GitHub's anchors
+
+nav:
+  - Start:
+      - README.md
+      - docs/choosing.md
+      - docs/concepts.md
+      - docs/migration.md
+      - Quick starts:
+          - Python: docs/quickstart-python.md
+          - Go: docs/quickstart-go.md
+          - Java: docs/quickstart-java.md
+          - TypeScript: docs/quickstart-typescript.md
+  - Cookbook:
+      - examples/README.md
+      - examples/deduplicate/README.md
+      - examples/sessions/README.md
+      - examples/enrich/README.md
+      - examples/missing-payment/README.md
+      - examples/top-n/README.md
+      - examples/broadcast-rules/README.md
+      - examples/call-service/README.md
+      - examples/avro-to-postgres/README.md
+      - examples/backfill/README.md
+      - examples/serve-state/README.md
+  - Guides:
+      - Write a job:
+          - docs/state.md
+          - docs/time.md
+          - docs/failed-records.md
+          - docs/queries.md
+          - docs/languages.md
+          - docs/testing-jobs.md
+      - Connect it:
+          - docs/kafka.md
+          - docs/files.md
+          - docs/postgres.md
+          - docs/formats.md
+          - docs/sinks.md
+          - docs/own-connectors.md
+      - Run it:
+          - docs/production.md
+          - docs/console.md
+          - docs/releases.md
+          - docs/savepoints.md
+          - docs/large-state.md
+          - docs/troubleshooting.md
+      - Run a cluster:
+          - docs/packages.md
+          - docs/deployment.md
+          - docs/kubernetes.md
+          - docs/security.md
+          - docs/operations.md
+          - docs/limits.md
+          - docs/upgrades.md
+  - Reference:
+      - docs/api.md
+      - reference/commands.md
+      - docs/configuration.md
+      - docs/connector-properties.md
+      - docs/errors.md
+      - docs/rest.md
+      - docs/roles.md
+      - docs/metrics.md
+      - docs/logging.md
+      - docs/traces.md
+      - docs/performance.md
+      - CHANGELOG.md
+      - Clients:
+          - Go API: reference/go/index.md
+          - Python: clients/python/README.md
+          - Python API: api/python/holdfast.html
+          - Java: clients/java/README.md
+          - Java API: api/java/index.html
+          - TypeScript: clients/typescript/README.md
+          - TypeScript API: api/typescript/modules/index.html
+  - Internals:
+      - docs/architecture.md
+      - docs/exactly-once.md
+      - docs/exchange.md
+      - docs/simple-mode.md
+      - docs/protocol.md
+      - docs/model/README.md
+      - docs/profiles.md
+      - docs/testing.md
+      - CONTRIBUTING.md
+      - Designs:
+          - Coordinator: coordinator/DESIGN.md
+          - Raft store: raftstore/DESIGN.md
+          - State server: stateserver/DESIGN.md
+          - Go engine: internal/engine/DESIGN.md
+          - Python client: clients/python/DESIGN.md
+          - Java client: clients/java/DESIGN.md
+          - TypeScript client: clients/typescript/DESIGN.md
