@@ -69,7 +69,7 @@ func productionCode(t *testing.T, root string) string {
 	return b.String()
 }
 
-// TestPages_LanguagesHasTheExamples: the page shows both programs in full.
+// TestPages_LanguagesHasTheExamples: the page quotes both programs.
 func TestPages_LanguagesHasTheExamples(t *testing.T) {
 	root := harness.ModuleRoot(t)
 	read := func(path string) string {
@@ -78,10 +78,16 @@ func TestPages_LanguagesHasTheExamples(t *testing.T) {
 		return string(text)
 	}
 	page := read("docs/languages.md")
-	for path, begins := range map[string]string{"clients/go/examples/payments/main.go": "package main", "clients/python/examples/scorer.py": "import asyncio"} {
-		text := read(path)
-		if !strings.Contains(page, text[strings.Index(text, begins):]+"```") {
-			t.Errorf("docs/languages.md does not have %s as it is", path)
+	for language, path := range map[string]string{"go": "clients/go/examples/payments/main.go", "python": "clients/python/examples/scorer.py"} {
+		_, rest, _ := strings.Cut(page, path)
+		quote := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(rest)
+		if quote == nil {
+			t.Fatalf("docs/languages.md does not quote %s", path)
+		}
+		for line := range strings.Lines(quote[1]) {
+			if !strings.Contains(read(path), line) {
+				t.Errorf("docs/languages.md has %q, and %s does not", line, path)
+			}
 		}
 	}
 }

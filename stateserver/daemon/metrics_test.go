@@ -244,7 +244,13 @@ func metricsPageText(t *testing.T, d *Daemon) string {
 	require.NoError(t, err)
 	rules, err := os.ReadFile(alertRules)
 	require.NoError(t, err)
-	b.WriteString(strings.Replace(string(introduction), "{alerts}", string(rules), 1))
+	var alerts []string
+	for line := range strings.Lines(string(rules)) {
+		if name, found := strings.CutPrefix(strings.TrimSpace(line), "- alert: "); found {
+			alerts = append(alerts, "`"+name+"`")
+		}
+	}
+	b.WriteString(strings.Replace(string(introduction), "{alerts}", strings.Join(alerts, ", "), 1))
 	all := metricsOf(t, d)
 	listed := 0
 	for _, s := range subsystems {

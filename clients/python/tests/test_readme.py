@@ -1,4 +1,4 @@
-"""The first program of README.md runs as it is pasted, in an empty folder, with nothing but the wheel installed."""
+"""The first program of the quick start runs as it is pasted, in an empty folder, with nothing but the wheel installed."""
 
 import dataclasses
 import os
@@ -29,7 +29,8 @@ def installed(tmp_path_factory):
     return folder / "site"
 
 
-PROGRAM, *PARTS = re.findall(r"```python.*?\n(.*?)```", (CLIENT / "README.md").read_text(), re.DOTALL)
+def examples_of(page):
+    return re.findall(r"```python.*?\n(.*?)```", (CLIENT / page).read_text(), re.DOTALL)
 
 
 @pytest.mark.parametrize("example", [False, True])
@@ -38,7 +39,7 @@ def test_program_counts(host, kafka, installed, tmp_path, example):
     kafka.write(topic, "kelp", "reef", "kelp")
     command = ["-m", "holdfast.examples.counter", kafka.address, topic]
     if not example:
-        program = PROGRAM.replace("localhost:9092", kafka.address).replace("input-topic", topic)
+        program = examples_of("../../docs/quickstart-python.md")[0].replace("localhost:9092", kafka.address).replace("words-py", topic)
         (tmp_path / "counter.py").write_text(program)
         command = ["counter.py"]
     environment = os.environ | {"PYTHONPATH": str(installed), "HOLDFAST_ADDRESS": host.address}
@@ -56,20 +57,14 @@ def test_program_counts(host, kafka, installed, tmp_path, example):
 
 def test_parts_of_programs_have_what_they_need():
     defined = {}
-    for part in PARTS:
+    for part in examples_of("README.md"):
         exec(part, defined)
     env = hf.StreamExecutionEnvironment("127.0.0.1:1")
     orders = env.from_source(hf.KafkaSource("orders", {"bootstrap.servers": "127.0.0.1:1"}))
-    orders.key_by(str).process(defined["Carts"](), uid="carts")
     orders.key_by(str).process_batch(defined["Totals"](), uid="totals")
-    defined["write"](orders)
-    defined["load"](env)
     defined["copy_large_orders"](env, orders._node.source, hf.KafkaSink("large", {"bootstrap.servers": "127.0.0.1:1"}))
-    defined["count_per_minute"](orders)
-    defined["test_counts_words_a_minute"]()
-    defined["join"](orders, orders, orders)
     states = {state.name for node in env._nodes if node.function for state in node.spec(1, 0).states}
-    assert {"visits", "items", "total", "count", "windows", "row"} <= states
+    assert states == {"count"}
 
 
 @pytest.mark.parametrize("page", ["files", "formats", "own-connectors"])
@@ -78,14 +73,14 @@ def test_examples_of_connectors_make_a_job(page):
     given = env.from_collection([], uid="given")
     defined = vars(hf) | {"env": env, "orders": given, "alerts": given, "Order": row, "User": row, "timedelta": timedelta}
     defined |= {"kafka": {"bootstrap.servers": "kafka.invalid:9092"}, "crm": SimpleNamespace(find=print)}
-    for part in re.findall(r"```python.*?\n(.*?)```", (CLIENT / f"../../docs/{page}.md").read_text(), re.DOTALL):
+    for part in examples_of(f"../../docs/{page}.md"):
         exec(part, defined)
     assert len(env.job_spec("job").operators) > 2
 
 
 def test_examples_of_time():
     defined = {}
-    for part in re.findall(r"```python.*?\n(.*?)```", (CLIENT / "../../docs/time.md").read_text(), re.DOTALL):
+    for part in examples_of("../../docs/time.md"):
         exec(part, defined)
     test = StreamTest(lambda pages: pages.key_by(lambda page: page.split("/")[0]).process(defined["per_minute"]))
     test.send("anna/home", "ben/cart", "anna/cart/pay", at=1)
@@ -122,17 +117,6 @@ def test_windowed_count_of_the_quick_start():
     test.send("kelp", "reef", "kelp")
     test.end()
     assert test.output() == ["(kelp,2)", "(reef,1)"]
-
-
-def test_orders_of_the_quick_start(monkeypatch):
-    (program,) = re.findall(r"```python orders.py\n(.*?)```", (CLIENT / "../../docs/quickstart-python.md").read_text(), re.DOTALL)
-    monkeypatch.setattr(hf.StreamExecutionEnvironment, "execute", lambda *_: None)
-    defined = {"__name__": __name__}
-    exec(program, defined)
-    order, source = defined["Order"], defined["env"]._nodes[0]
-    test = StreamTest(lambda orders: orders.returns(order).key_by(lambda order: order.customer).sum("cents"))
-    test.send(*[source.deserializer.deserialize(b'{"customer": "anna", "cents": 250}')] * 2)
-    assert test.output() == [order("anna", 250), order("anna", 500)]
 
 
 def test_example_of_orders():

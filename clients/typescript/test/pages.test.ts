@@ -6,6 +6,9 @@ import { fileURLToPath } from "node:url"
 // What the examples take for granted.
 const prelude = `import { converted, float64, fromKafka, integer, json, list, map, retry, type Stream, string, value } from "holdfast"
 import { cached, csv, debezium, decimal, fromCursor, fromFiles, fromValues, int64, parquet, registry, row, timestamp } from "holdfast"
+import assert from "node:assert/strict"
+import { TestRun } from "holdfast/testing"
+declare const job: import("holdfast").Job
 type Order = { number: string; customer: string; item: string; count: number }
 declare const orders: Stream<Order>, payments: Stream<{ number: string }>, insert: (order: Order) => Promise<string>
 declare const totals: Stream<{ customer: string }>, alerts: Stream<string>, bootstrapServers: string, url: string
@@ -23,8 +26,8 @@ function examplesOf(page: string): string {
 }
 
 test("the examples of the manual compile", () => {
-  const examples = ["state", "time", "failed-records", "files", "formats", "postgres", "own-connectors"].map(examplesOf)
-  writeFileSync(path("examples.ts"), prelude + examples.join(""))
+  const pages = ["state", "time", "failed-records", "files", "formats", "postgres", "own-connectors", "testing-jobs"]
+  writeFileSync(path("examples.ts"), prelude + pages.map(examplesOf).join(""))
   const flags = ["--ignoreConfig", "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]
   execFileSync(path("../node_modules/.bin/tsc"), [...flags, path("examples.ts")], { stdio: ["ignore", 2, 2] })
 })
