@@ -106,6 +106,28 @@ func TestDriver_PlacesSubtasksNearTheirFiles(t *testing.T) {
 	}
 }
 
+// Rule F5: the slots of a dead host all come to one other node, and are sent on to the keepers of their subtasks.
+func TestMoves_SlotsOfADeadHostGoToTheKeepers(t *testing.T) {
+	f := newFleet(t, 5, 1, 20)
+	f.passMoving(16 * time.Second)
+	want := map[uint64]string{}
+	for _, of := range f.M.NamedFiles() {
+		if f.M.SubtaskRecord(of.Subtask).Subtask.NodeId == "n0" && of.Keeper != "" {
+			want[of.Subtask] = of.Keeper
+		}
+	}
+	if len(want) != 4 {
+		t.Fatalf("n0 has %d subtasks with a keeper, want 4", len(want))
+	}
+	f.kill("n0", "n1")
+	f.passMoving(3 * time.Second)
+	for id, keeper := range want {
+		if on := f.M.SubtaskRecord(id).Subtask.NodeId; on != keeper {
+			t.Errorf("subtask %d is on %q, want %s", id, on, keeper)
+		}
+	}
+}
+
 // BenchmarkFleet simulates the coordinator of 100 nodes, 20,000 subtasks and 50 TB, with a checkpoint every ten seconds.
 func BenchmarkFleet(b *testing.B) {
 	f := newFleet(b, 100, 100, 200)

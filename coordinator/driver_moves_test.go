@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -101,6 +103,16 @@ func (c *crowd) move(from string, m *internalv1.StreamMove) {
 	c.T.Fatalf("%s is asked to move %s, which it does not have", from, m.SessionId)
 }
 
+// kill ends a node, whose slots connect to another one.
+func (c *crowd) kill(node, other string) {
+	for _, old := range c.streams[node] {
+		s := proto.CloneOf(old)
+		s.SessionId, s.AcceptsMoves = s.SessionId+"-"+other, true
+		c.streams[other] = append(c.streams[other], s)
+	}
+	c.streams[node], c.silent[node], c.behind = nil, true, node
+}
+
 func (c *crowd) most(want int) {
 	c.T.Helper()
 	for node, streams := range c.streams {
@@ -141,6 +153,19 @@ func TestMoves_ANodeThatComesBackGetsItsShare(t *testing.T) {
 	c.start("n3", "2", "1")
 	c.passMoving(30 * time.Second)
 	c.most(13)
+}
+
+// A node that has just died has the fewest standbys, so its slots may be asked to go back to it.
+func TestMoves_NobodyWaitsForAMoveToADeadNode(t *testing.T) {
+	c := newCrowd(t, 6, coordinator.OnDisk)
+	c.passMoving(20 * time.Second)
+	c.kill("n1", "n2")
+	c.passMoving(3 * time.Second)
+	for _, j := range c.M.JobRecords() {
+		if st := j.Vertices[0].Subtasks[0]; st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || st.NodeId == "n1" {
+			t.Errorf("%s is %s on %q", j.JobId, st.Status, st.NodeId)
+		}
+	}
 }
 
 // Whoever cannot go is not asked again and again.

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // match is a subtask with the slot that it is to get.
@@ -45,6 +47,40 @@ func (s *slots) nearFiles(m *coordinator.Machine, matches []match) {
 			}
 		}
 	}
+}
+
+// displacedSubtasks finds the subtask of a slot that has left its host, while the log still has it running there. It caches the running
+// subtasks by job and slot.
+type displacedSubtasks map[string]map[string]*internalv1.Subtask
+
+// of returns the subtask that a stream without one has left at another node, or nil.
+func (d displacedSubtasks) of(m *coordinator.Machine, s *internalv1.OperatorStream, node string) *internalv1.Subtask {
+	if j := m.JobRecord(s.JobId); j != nil && d[s.JobId] == nil {
+		d[s.JobId] = map[string]*internalv1.Subtask{}
+		coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
+			if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+				d[s.JobId][st.InstanceId] = st
+			}
+		})
+	}
+	if st := d[s.JobId][s.InstanceId]; st.GetNodeId() != node {
+		return st
+	}
+	return nil
+}
+
+// nearestHost returns the node that has most files of a subtask, apart from its host. It returns nil for no subtask, or for little state.
+func nearestHost(m *coordinator.Machine, st *internalv1.Subtask, hosts []*internalv1.Node) (nearest *internalv1.Node) {
+	if st == nil {
+		return nil
+	}
+	holders, most := m.Holders(st.Id), uint64(worthBytes)
+	for _, n := range hosts {
+		if n.NodeId != st.NodeId && holders[n.NodeId] > most {
+			nearest, most = n, holders[n.NodeId]
+		}
+	}
+	return nearest
 }
 
 // worthBytes is the size of local files for which a subtask changes its slot.

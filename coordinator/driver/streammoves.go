@@ -50,10 +50,16 @@ func (d *Driver) Moves(now time.Time, m *coordinator.Machine, node string) (out 
 	}
 	d.spread.looked[node] = now
 	running, standby := d.loads(now, m, hosts)
+	displaced := displacedSubtasks{}
 	for _, s := range d.reports[node].streams {
 		load := standby
 		if _, holds := m.HeldBy(s.SessionId); holds {
 			load = running
+		} else if to := nearestHost(m, displaced.of(m, s, node), hosts); to != nil {
+			if to.NodeId != node && d.movable(m, node, s) {
+				out = append(out, d.AskToMove(now, s, to))
+			}
+			continue
 		}
 		to := leastLoaded(hosts, load)
 		if len(out) >= maxMoves || load[node]-load[to.NodeId] <= slack(load, len(hosts)) || !d.movable(m, node, s) {
@@ -151,7 +157,7 @@ func slack(load map[string]int, hosts int) int {
 // onItsWay reports whether a stream at a node was asked to go to another one, and may still do so.
 func (d *Driver) onItsWay(now time.Time, s *internalv1.OperatorStream, node string) bool {
 	a, ok := d.spread.asked[s.InstanceId]
-	return ok && a.to != node && now.Sub(a.at) < moveTime
+	return ok && a.to != node && now.Sub(a.at) < moveTime && d.fresh(now, a.to)
 }
 
 // staying leaves out the streams that are about to end because they move. An attempt that began on one could be lost with it.
