@@ -169,7 +169,8 @@ func (b *Backend) memTableSize() uint64 {
 // baseLevel returns how large the level below level 0 becomes, with memtables of the
 // given size, before there is another one. Tables of memtables are merged with all
 // of it: were it much larger than they are, most of what is written would be old.
-func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, maxMemTable)) }
+// A checkpoint flushes a memtable long before it is full, hence the limit.
+func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, 16<<20)) }
 
 // closedState is called by a state that is gone.
 func (b *Backend) closedState(s *State) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -37,6 +38,7 @@ type treeCut struct {
 func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
 	s.settle()
 	c := &capture{checkpoint: checkpoint, layout: s.layout, meta: s.describe(), done: make(chan struct{})}
+	s.early.calm.Store(!slices.ContainsFunc(s.trees, func(t *tree) bool { return t.room.sinceCut > t.room.most }))
 	err := s.do("cut", func() error {
 		for _, t := range s.trees {
 			// A mark is no change: it has the number of the next one.

@@ -2,6 +2,7 @@ package rocksdb
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -18,7 +19,9 @@ type earlyUploads struct {
 	// wake is nil unless the state uploads early. leastBytes is the size from which it does so.
 	wake       chan struct{}
 	leastBytes int64
-	queue      []queuedTable
+	// calm is set while only checkpoints flush memtables, so that even small tables last until the next one.
+	calm  atomic.Bool
+	queue []queuedTable
 	// files has the uploads that no completed checkpoint is known to name.
 	files map[*table]*earlyFile
 }
@@ -111,8 +114,12 @@ func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
 	if e.wake == nil || c.Err != nil {
 		return
 	}
+	least := e.leastBytes
+	if e.calm.Load() {
+		least /= 8
+	}
 	for _, x := range c.Output.Tables {
-		if int64(x.Size) >= e.leastBytes {
+		if int64(x.Size) >= least {
 			e.queue = append(e.queue, queuedTable{t, tableName(uint64(x.FileNum))})
 		}
 	}
