@@ -228,10 +228,18 @@ func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *inter
 		for _, ref := range waited {
 			m.countEnd(ref, end{timeMs: c.TimeMs})
 		}
-		m.failAll(index, j, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
+		e := Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
 			fmt.Sprintf("%d checkpoints failed one after the other, %d are tolerated (execution.checkpointing.tolerable-failed-checkpoints); the last one: %s",
 				failed, j.Spec.Checkpoint.TolerableFailedCheckpoints, c.Reason.GetMessage()),
-			"checkpoint", fmt.Sprint(c.CheckpointId)), c.TimeMs, c.Jitter)
+			"checkpoint", fmt.Sprint(c.CheckpointId))
+		class := holdfastv1.ExceptionClass_EXCEPTION_CLASS_INTERNAL
+		if c.Reason.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_USER_CODE && m.Has(feature.UserSnapshotFailures) {
+			class = holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER
+			if stack := c.Reason.Metadata["stack"]; stack != "" {
+				e.Metadata["stack"] = stack
+			}
+		}
+		m.failAll(index, j, e, class, c.TimeMs, c.Jitter)
 	}
 	return &internalv1.CommandResult{}
 }

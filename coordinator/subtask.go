@@ -346,9 +346,8 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 
 // failAll ends the attempts of a whole job for a failure that is not one
 // subtask's, and asks the restart strategy.
-func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, timeMs int64, jitter float64) {
-	m.remember(SubtaskRef{Job: j, Vertex: &internalv1.Vertex{}, Subtask: &internalv1.Subtask{}}, e,
-		holdfastv1.ExceptionClass_EXCEPTION_CLASS_INTERNAL, timeMs)
+func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, class holdfastv1.ExceptionClass, timeMs int64, jitter float64) {
+	m.remember(SubtaskRef{Job: j, Vertex: &internalv1.Vertex{}, Subtask: &internalv1.Subtask{}}, e, class, timeMs)
 	backingOff := anyFailed(j)
 	done := FinishedForGood(j)
 	ForSubtasks(j, func(v vertexState, st subtaskState) {

@@ -65,6 +65,7 @@ const (
 	Connectors        Feature = 9 // sources and sinks other than Kafka, and grants of places
 	Packs             Feature = 9 // waiting output is packed, and limited by its size
 
-	SharedFiles Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers
-	AutoBackend Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves open
+	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers
+	AutoBackend          Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves open
+	UserSnapshotFailures Feature = 10 // a checkpoint that user code has failed is an exception of the class USER, with its stack
 )
