@@ -59,7 +59,7 @@ const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
 
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
-	"clock", "readprogress", "cursorsource", "jsoncodec", "rowcodec",
+	"clock", "probe", "readprogress", "cursorsource", "jsoncodec", "rowcodec",
 	"statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "window", "through", "job", "rounds", "faketest",
 }
 
@@ -81,14 +81,15 @@ var serverRooms = map[string][]string{
 	"output":    {"connector", "failure", "link", "jobfiles", "storage", "spool", "publish"},
 	"leader":    {"failure", "link", "jobfiles", "storage", "snapshots", "watermark"},
 	"query":     {"failure", "link", "hosting", "backend", "snapshots", "values"},
-	"admin":     {"history", "values", "query", "connector", "failure", "link", "access", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
+	"admin":     {"inspect", "history", "values", "query", "connector", "failure", "link", "access", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
 	"watermark": {},
+	"inspect":   {},
 	"values":    {},
 	"jobview":   {},
 	"history":   {"link", "jobview"},
 	"console":   {"access", "values", "jobview"},
 	"exchange":  {"failure", "link", "watermark"},
-	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
+	"stream":    {"inspect", "failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
 	"runner":    {"connector"},
 	"intake":    {"failure", "link"},

@@ -70,7 +70,10 @@ type RuntimeContext interface {
 	Parallelism() int
 	// Attempt increases with each restart of the subtask. It is 0 when Execute calls Open to learn the function's states.
 	Attempt() uint64
+	// Logger returns a logger whose lines also appear in the console and in `holdfast logs`.
 	Logger() *slog.Logger
+	// MetricGroup returns the group for the function's own metrics.
+	MetricGroup() MetricGroup
 	// Context returns the context to pass to calls of other services. It is cancelled when the attempt ends, for example
 	// because the job was cancelled or the process is stopping. The current record is then not counted as failed: the next
 	// attempt processes it again.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
@@ -28,6 +29,8 @@ type instance struct {
 	*function
 	number uint32
 	jobID  string
+	// samples is nil unless the program reports.
+	samples *probe.Samples
 	// leftOut are the lists and maps that the current call does not have, and reader reads them.
 	leftOut []rounds.StateOfKey
 	reader  rounds.Effects
@@ -39,6 +42,7 @@ type instance struct {
 // open is rounds.Function.Open.
 func (f *function) open(at rounds.Place) (rounds.Instance, error) {
 	in := &instance{function: f, number: f.session.instances.Add(1), jobID: at.JobID}
+	in.startReports(at)
 	err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_OPEN, Open: &simplev1.Open{
 		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt, Chain: at.Chain,
 		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism, LocalOutputs: f.localOutputs(at.Receivers),
@@ -63,6 +67,7 @@ func (f *function) localOutputs(receivers []string) (local []uint32) {
 
 // Close implements rounds.Instance.
 func (in *instance) Close() error {
+	in.stopReports()
 	if err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_CLOSE}, nil); in.session.ctx.Err() == nil {
 		return err
 	}
@@ -157,10 +162,10 @@ func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
 	in.leftOut, in.reader = b.LeftOut, to
 	defer func() { in.leftOut = nil }()
 	if to == nil {
-		return in.call(c, nil)
+		return in.call(c, in.sampling(c, b, nil))
 	}
 	a := &answerReader{instance: in, batch: b, to: to}
-	if err := in.call(c, a.take); err != nil || !in.emitsOneEach(b) || a.emitted == len(b.Rows) {
+	if err := in.call(c, in.sampling(c, b, a.take)); err != nil || !in.emitsOneEach(b) || a.emitted == len(b.Rows) {
 		return err
 	}
 	return in.notOneEach()

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
@@ -67,7 +68,10 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 	}
 	env := job.OnNode(options(x, plan))
 	b := &planner{session: x, plan: plan, env: env, graph: rounds.New(env.Graph)}
-	x.change(func() { x.ready, x.job = env.Ready, env.JobName })
+	x.change(func() {
+		x.ready, x.job = env.Ready, env.JobName
+		x.reports = reports{wanted: plan.GetReports(), instances: map[uint32]*probe.Remote{}, log: env.LogLines}
+	})
 	if err := b.findJob(ctx); err != nil {
 		return err
 	}
@@ -152,6 +156,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
 		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
 		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Embedder: link{x}, Logger: x.log, Memory: x.cfg.Memory,
+		Reports: plan.GetReports() || plan.GetSubmitted() != nil, Host: probe.Cut(plan.GetHost(), maxName), PID: plan.GetPid(),
 	}
 }
 

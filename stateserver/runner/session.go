@@ -61,6 +61,7 @@ type session struct {
 	// job is the name of the job, and admitted is set if its last submission was accepted.
 	job      string
 	admitted bool
+	reports  reports
 }
 
 // openCall waits for its answer.
@@ -103,6 +104,8 @@ func (x *session) read(plans chan<- *simplev1.Plan) {
 			plans <- m.GetPlan()
 		case m.GetAnswer() != nil:
 			x.answered(m.GetAnswer())
+		case m.GetReport() != nil:
+			x.reported(m.GetReport())
 		case m.GetStop() != nil:
 			x.stop()
 		}
@@ -245,15 +248,18 @@ func (x *session) change(change func()) {
 	change()
 }
 
-// speak sends heartbeats and lines of the log until the session ends.
+// speak sends heartbeats, requests for reports, and lines of the log until the session ends.
 func (x *session) speak() {
-	beats, looks := time.NewTicker(x.cfg.HeartbeatInterval), time.NewTicker(lookEvery)
+	beats, looks, asks := time.NewTicker(x.cfg.HeartbeatInterval), time.NewTicker(lookEvery), time.NewTicker(reportEvery)
+	defer asks.Stop()
 	defer beats.Stop()
 	defer looks.Stop()
 	for x.beat(false); ; {
 		select {
 		case <-beats.C:
 			x.beat(true)
+		case <-asks.C:
+			x.askForReport()
 		case <-looks.C:
 			x.beat(false)
 		case line := <-x.lines:

@@ -73,6 +73,31 @@ func Timers[K holdfast.Key](test *Test, uid string, key K) (timers []holdfast.Ti
 	return timers
 }
 
+// Metrics returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram appears as
+// NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
+func (test *Test) Metrics() map[string]float64 {
+	test.t.Helper()
+	test.start().checkpoint() // the functions are open and at rest
+	registry, values := &test.probe.Load().Metrics, map[string]float64{}
+	registry.ReadGauges()
+	all, _ := registry.Values()
+	for _, m := range all {
+		name, h := m.GetName(), m.GetHistogram()
+		if m.GetGroup() != "" {
+			name = m.GetGroup() + "." + name
+		}
+		if h == nil {
+			values[name] += float64(m.GetCounter()) + m.GetGauge()
+			continue
+		}
+		for _, n := range h.GetCounts() {
+			values[name+".count"] += float64(n)
+		}
+		values[name+".sum"] += h.GetSum()
+	}
+	return values
+}
+
 func stored[K holdfast.Key](test *Test, uid, state string, key K) ([]byte, statevalue.State, bool) {
 	test.t.Helper()
 	n := test.start()

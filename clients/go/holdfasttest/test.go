@@ -20,6 +20,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,6 +31,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/internal/engine/clock"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -45,6 +47,8 @@ type Test struct {
 	node   *node
 	clock  clock.Clock
 	values *values
+	// probe belongs to the current attempt.
+	probe atomic.Pointer[probe.Attempt]
 	// all has the values of all inputs, in the order in which they were sent.
 	all    *holdfast.DataStream[any]
 	inputs int
@@ -86,7 +90,7 @@ func (test *Test) start() *node {
 	if test.node != nil {
 		return test.node
 	}
-	ctx, cancel := context.WithCancel(clock.With(context.Background(), &test.clock))
+	ctx, cancel := context.WithCancel(clock.With(probe.Observe(context.Background(), test.probe.Store), &test.clock))
 	test.done = make(chan error, 1)
 	go func() { test.done <- test.Env.Execute(ctx, "test") }()
 	test.t.Cleanup(func() {

@@ -2,6 +2,7 @@ package chain
 
 import (
 	"context"
+	"runtime/debug"
 
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
@@ -84,7 +85,7 @@ func (a *asyncStage[IN, OUT]) reset() {
 func Recovered[T any](code func() (T, error)) (_ T, err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = slot.Panic{Value: v}
+			err = slot.Panic{Value: v, Stack: string(debug.Stack())}
 		}
 	}()
 	return code()

@@ -83,6 +83,11 @@ func (p *program) NewTask(rt *slot.Runtime) (slot.Task, error) {
 	if err != nil {
 		return nil, errors.Join(err, b.Task.Close())
 	}
+	uids := make([]string, len(t.operators))
+	for i, uid := range t.operators {
+		uids[i] = t.Counts.blamed(uid).node.UID
+	}
+	rt.MeasureTimes(uids, &t.At)
 	return made, nil
 }
 

@@ -324,6 +324,7 @@ func (g *Guard) SetAside(failed *slot.RecordError) error {
 	at := g.task.Counts.blamed(failed.Operator)
 	g.task.Counts.values[at.index+int(count)]++
 	g.task.Runtime.CountFailed()
+	g.task.Runtime.SampleFailed(at.node.UID, failed)
 	if !g.task.Runtime.Noticed(at.node.UID, "failed") {
 		g.task.Runtime.Note(at.node.UID, "failed", failed.Error())
 	}

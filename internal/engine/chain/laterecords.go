@@ -3,7 +3,9 @@ package chain
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // CountLate counts the current record as late, and reports the first late record to the user. to names the side output that gets
@@ -25,6 +27,20 @@ func (op *Operator) CountLate(to string) {
 		why, remedy = "is the revision of an earlier result, and would be counted twice", "Strict time (pipeline.strict-time) has no revisions"
 	}
 	op.Runtime.Notice(op.UID, "late", fmt.Sprintf("%s with the key %s %s. %s, and later ones are only counted. %s", t.origin(), slot.ShownValue(op.ShownKey(op.Key)), why, fate, remedy))
+}
+
+// Late is like CountLate, and also samples the record. v is its value, which would have gone into the named state.
+func Late[T any](op *Operator, to, state string, v T) {
+	op.CountLate(to)
+	op.Runtime.Probe().Samples.Dropped(holdfastv1.SampleKind_SAMPLE_KIND_LATE, op.UID, func() probe.Record {
+		t := op.Task
+		r := probe.Record{Key: op.ShownKey(op.Key), Value: op.InLetter(state, v), Timestamp: t.Timestamp()}
+		r.Detail = fmt.Sprintf("%s: the watermark was %s", t.origin(), slot.ShownTime(op.Time.Watermark))
+		if t.Scheduler != nil && len(op.Runtime.Inputs()) == 0 && t.Firing == nil {
+			r.Value = t.Run.Value(t.Record) // the window may have only a number or a reference, and the source's record says more
+		}
+		return r
+	})
 }
 
 // NoticeBehindWatermark reports the first value that a join takes although the watermark has passed it.

@@ -191,3 +191,6 @@ func (f *Failure) Error() string {
 	}
 	return f.Exception + ": " + f.Message
 }
+
+// StackTrace returns the stack of the exception.
+func (f *Failure) StackTrace() string { return f.Stack }

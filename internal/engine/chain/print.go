@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
@@ -18,7 +19,7 @@ func (s *Stream[T]) PrintTo(w io.Writer) {
 	n := s.Graph.Add(&Node{UID: s.Graph.FreeUID(s.Parts[0].out.Node.UID + "-print"), Name: "Sink: Print", Ends: true, Writes: true})
 	lines := s.Graph.writer(w)
 	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
-		p := &printer[T]{out: &slot.Output{W: lines}}
+		p := &printer[T]{out: &slot.Output{W: lines}, tap: b.Task.Tap(n.UID)}
 		b.Task.Sinks = append(b.Task.Sinks, p.out)
 		return UnkeyedInput(b, direct, p.print), nil
 	})
@@ -38,9 +39,15 @@ func (g *Graph) writer(w io.Writer) io.Writer {
 }
 
 // printer writes one line a value.
-type printer[T any] struct{ out *slot.Output }
+type printer[T any] struct {
+	out *slot.Output
+	tap *probe.Tap
+}
 
 func (p *printer[T]) print(v T) error {
+	if p.tap.IsOpen() {
+		p.tap.Add(probe.Record{Value: v})
+	}
 	if s, ok := any(v).(string); ok {
 		p.out.Buf = append(p.out.Buf, s...)
 	} else {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -25,7 +26,7 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 		if err != nil {
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}
-		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, anyTime: slices.Contains(nodeConnectors, n.SinkSpec.GetConnector())}
+		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, tap: b.Task.Tap(uid), anyTime: slices.Contains(nodeConnectors, n.SinkSpec.GetConnector())}
 		if b.Runtime.EventTime() {
 			k.time = b.Task.Timestamp
 		}
@@ -130,6 +131,7 @@ func (b batched) Put(r *sink.Record) error {
 // serializing makes a record of each value.
 type serializing[T any] struct {
 	here      Place
+	tap       *probe.Tap
 	out       RecordOutput
 	serialize func(T, *sink.Record) error
 	// time is that of a value, which its record keeps; nil: the record has the time of writing.
@@ -151,6 +153,9 @@ func (s *serializing[T]) add(v T) error {
 		if at := s.time(); at >= 0 || s.anyTime {
 			r.Timestamp = time.UnixMilli(at)
 		}
+	}
+	if s.tap.IsOpen() {
+		s.tap.Add(probe.Record{Key: r.Key, Value: r.Value, Timestamp: s.here.Task.Timestamp()})
 	}
 	if err := s.out.Put(r); err != nil {
 		return err

@@ -3,6 +3,7 @@ package chain
 import (
 	"errors"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -146,6 +147,9 @@ func (t *Task) Failing() (record int, operator string) {
 
 // RunningOperator returns the uid of the operator whose code is running or ran last.
 func (t *Task) RunningOperator() string { return t.operators[t.At] }
+
+// Tap returns what samples the output of an operator.
+func (t *Task) Tap(uid string) *probe.Tap { return t.Runtime.Probe().Samples.Tap(uid) }
 
 // Place identifies an operator in its task, so that a failure can name the operator.
 type Place struct {

@@ -3,6 +3,7 @@ package chain
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -75,7 +76,7 @@ func (c *Counts) blamed(uid string) countedOperator {
 	return c.operators[0]
 }
 
-// CountOutput wraps emit so that the values of an output are counted. direct is set if the output comes after a stage.
+// CountOutput wraps emit so that the values of an output are counted and can be sampled. direct is set if the output comes after a stage.
 func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(T) error) func(T) error {
 	c := &t.Counts
 	for _, n := range append([]*Node{from}, to...) {
@@ -83,15 +84,29 @@ func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(
 	}
 	o := &countedOutput{from: from, to: to, index: len(c.values)}
 	c.values, c.outputs = append(c.values, 0), append(c.outputs, o)
+	tap := t.Tap(from.UID)
+	if t.Scheduler != nil {
+		tap = new(probe.Tap) // only the program can show its values
+	}
+	sample := func(v T) error {
+		tap.Add(probe.Record{Value: v, Timestamp: t.Timestamp()})
+		return emit(v)
+	}
 	if direct {
 		index := o.index
 		return func(v T) error {
 			c.values[index]++
+			if tap.IsOpen() {
+				return sample(v)
+			}
 			return emit(v)
 		}
 	}
 	return func(v T) error {
 		o.early = append(o.early, t.Record)
+		if tap.IsOpen() {
+			return sample(v)
+		}
 		return emit(v)
 	}
 }

@@ -165,6 +165,7 @@ type Stream struct {
 	// Heartbeat is the newest one.
 	Heartbeat atomic.Pointer[holdfastv1.Heartbeat]
 	sendMu    sync.Mutex
+	samples   atomic.Pointer[[]*holdfastv1.RecordSample]
 }
 
 func (s *Stream) read() {
@@ -180,6 +181,7 @@ func (s *Stream) read() {
 		}
 		if hb := m.GetHeartbeat(); hb != nil {
 			s.Heartbeat.Store(hb)
+			s.samples.Store(new(append(s.Samples(), hb.GetSamples()...)))
 			if s.echo.Load() {
 				s.Echo()
 			}
@@ -189,6 +191,14 @@ func (s *Stream) read() {
 		}
 		s.up <- m
 	}
+}
+
+// Samples returns the samples of all heartbeats so far.
+func (s *Stream) Samples() []*holdfastv1.RecordSample {
+	if all := s.samples.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // Echo answers the newest heartbeat.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -49,6 +50,9 @@ type Environment struct {
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
 
+	// LogLines has the lines of Log for the nodes. It is nil if they are not forwarded.
+	LogLines *probe.Log
+
 	// onNode is set if a node runs the job for a program in the simple mode.
 	onNode *NodeOptions
 }
@@ -74,6 +78,7 @@ func (e *Environment) Complete() {
 	if e.Log == nil {
 		e.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
+	e.forwardLogs()
 	e.findNodes()
 	var err error
 	e.bearer, err = e.Token.Open()
@@ -82,6 +87,24 @@ func (e *Environment) Complete() {
 		e.secure(grpctls.FromEnvironment(os.Getenv))
 	}
 	e.logNotes()
+}
+
+func (e *Environment) forwardLogs() {
+	if e.defaults.job.ForwardLogs {
+		e.LogLines = new(probe.Log)
+		e.Log = e.LogLines.Tee(e.Log)
+	}
+}
+
+// process describes the program's process. It returns nil for a program in the simple mode whose client does not report.
+func (e *Environment) process() *holdfastv1.Process {
+	if o := e.onNode; o != nil && !o.Reports {
+		return nil
+	} else if o != nil {
+		return &holdfastv1.Process{Host: o.Host, Pid: o.PID, Release: e.submission.release}
+	}
+	host, _ := os.Hostname() // without a name the process is shown by its id
+	return &holdfastv1.Process{Host: probe.Cut(host, probe.MaxNameBytes), Pid: uint32(os.Getpid()), Release: e.submission.release}
 }
 
 func (e *Environment) logNotes() {

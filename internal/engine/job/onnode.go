@@ -49,6 +49,10 @@ type NodeOptions struct {
 	OwnParallelism bool
 	// ProcessID applies unless a variable overrides it.
 	ProcessID, ClientName, ClientVersion string
+	// Reports is set if the program, or the node for it, samples records. Host and PID are as in simple.proto.
+	Reports bool
+	Host    string
+	PID     uint32
 	// Admitted is set if the process has run the job before. StandsBy is also set if it has found another release running the job.
 	Admitted, StandsBy bool
 	Embedder           Embedder
@@ -72,6 +76,7 @@ func OnNode(o *NodeOptions) *Environment {
 		e.health.standsBy(false)                             // it stays ready: the loss of a node is not its fault
 	}
 	e.Problem(chain.CheckRange("state.working-copy.size in the simple mode", e.CopyBytes, 0, maxWorkingCopy))
+	e.forwardLogs()
 	e.logNotes()
 	return e
 }
@@ -101,7 +106,8 @@ func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots in
 	if err := errors.Join(e.Problems...); err != nil {
 		return &programError{err}
 	}
-	e.Slots = 0 // the variable is about the slots of the program itself
+	e.LogLines = nil // the program logs these lines, and forwards them itself
+	e.Slots = 0      // the variable is about the slots of the program itself
 	e.health.admitted()
 	r := &reporter{env: e, addresses: slot.NewAddresses(e.Addresses), jobID: jobID, busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
 	work := func(ctx context.Context) error {

@@ -3,6 +3,7 @@ package rounds
 import (
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -41,6 +42,9 @@ type Place struct {
 	CustomParallelism map[uint32]uint32
 	// Receivers are the uids of the operators that the chain sends records to, in other subtasks.
 	Receivers []string
+	// Probe takes what the program reports about the operator. It is nil for a source.
+	Probe       *probe.Attempt
+	OperatorUID string
 }
 
 // Instance is a function in one attempt. Its methods return a *chain.Failure if the program's code has failed. Any other error

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
@@ -23,6 +24,7 @@ func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, a
 
 // passOn makes what sends the i-th current record on all edges.
 func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
+	tap := b.Task.Tap(b.Runtime.OperatorUID())
 	var edges []*slot.SinkOutput
 	for _, e := range b.Runtime.Outputs() {
 		edges = append(edges, b.Runtime.EdgeOutput(e))
@@ -30,6 +32,9 @@ func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) f
 	return func(i int) error {
 		here.Enter()
 		run := b.Task.Run
+		if tap.IsOpen() {
+			tap.Add(probe.Record{Key: run.Key(i), Value: run.Value(i), Timestamp: run.TimestampMillis(i)})
+		}
 		r := read(run, i)
 		for _, out := range edges {
 			if err := out.PutRow(r.Key, r.Value, run.SourceTimestamp(i), slot.ToSubtask, run.Origin(i)); err != nil {

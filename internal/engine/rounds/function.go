@@ -108,7 +108,7 @@ func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed boo
 func placeOf(op *chain.Operator) Place {
 	return Place{
 		JobID: op.Runtime.JobID(), JobName: op.JobName(), Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(),
-		Attempt: op.Attempt(), Restored: op.Runtime.Restored(), Chain: taskOf(op).number,
+		Attempt: op.Attempt(), Restored: op.Runtime.Restored(), Chain: taskOf(op).number, Probe: op.Runtime.Probe(), OperatorUID: op.UID,
 	}
 }
 
@@ -395,6 +395,7 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 
 // writeBatch calls a sink. Its rows are no longer part of a unit, so a failure is either retried, from the row that failed, or ends the attempt.
 func (c *remoteFunction) writeBatch() error {
+	c.here.Enter()
 	b, g := &c.batch, c.task.Guard
 	if g == nil {
 		return c.instance.Process(b, nil)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/engine/clock"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -71,6 +72,7 @@ type attempt struct {
 
 	time      timing
 	totals    totals
+	probe     *probe.Attempt
 	direct    directOutput
 	published published
 }
@@ -126,6 +128,8 @@ func (a *attempt) run(ctx context.Context) {
 	a.memory.account = a.slot.cfg.Memory.Open(a.slot.cfg.JobID, budget.WorkingCopies)
 	defer a.memory.account.Close()
 	a.memory.evict()
+	a.probe = probe.NewAttempt(ctx, a.slot.session.samples, a.log)
+	a.slot.session.probe.Store(a.probe)
 	err := a.guarded(ctx)
 	a.stop()
 	var f *failure
@@ -185,6 +189,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 		return userFailure(err)
 	}
 	a.time.start()
+	a.totals.stale = a.probe.Metrics.ReadGauges()
 	if len(a.edges) > 0 {
 		a.poller = startInputs(ctx, a)
 		a.slot.session.progress.begin(a.id, nil, nil)
@@ -208,6 +213,8 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 // nothing that it still reads is looked at.
 func (a *attempt) stop() {
 	a.slot.session.progress.end()
+	a.slot.session.probe.Store(nil)
+	a.probe.StopSampling()
 	a.user.release()
 	if a.poller != nil {
 		a.poller.cancel()
@@ -217,11 +224,11 @@ func (a *attempt) stop() {
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			a.log.Error("Close panicked", "panic", r)
+			a.log.Error("Close panicked", "panic", r, "stack", string(debug.Stack()))
 		}
 	}()
 	if err := a.task.Close(); err != nil {
-		a.log.Error("Close failed", "error", err)
+		a.log.Error("Close failed", "error", err, "stack", stackOf(err))
 	}
 }
 
@@ -300,6 +307,10 @@ func (a *attempt) holdsBack() bool {
 func (a *attempt) fail(ctx context.Context, f *failure) {
 	a.log.Error("the attempt failed", "class", f.class, "reason", ReasonName(f.reason), "error", f.err)
 	a.slot.cfg.Failed()
+	if record, ok := errors.AsType[*RecordError](f.err); ok {
+		(&Runtime{a}).SampleFailed(record.Operator, record)
+	}
+	a.sendReports()
 	a.direct.pending = nil
 	if a.phase != phaseEnded {
 		a.phase = phaseFailed

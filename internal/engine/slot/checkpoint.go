@@ -128,8 +128,9 @@ func (a *attempt) decided(n uint64) {
 func (a *attempt) finish() error {
 	operator := a.operatorSnapshot(0)
 	if e := operator.declined; e != nil {
-		return &failure{class: holdfastv1.FailureClass_FAILURE_CLASS_USER, reason: e.GetReason(), err: errors.New(e.GetMessage())}
+		return &failure{class: holdfastv1.FailureClass_FAILURE_CLASS_USER, reason: e.GetReason(), metadata: e.GetMetadata(), err: errors.New(e.GetMessage())}
 	}
+	a.sendReports()
 	a.phase = phaseFinished
 	seq := a.link.lastSeq + 1
 	a.link.push(frame{seq: seq, message: &holdfastv1.OperatorMessage{

@@ -3,6 +3,7 @@ package slot
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -102,7 +103,7 @@ func sourceFailure(err error) *failure {
 
 // panicFailure returns what a recovered panic of user code becomes.
 func panicFailure(value any, stack []byte) *failure {
-	f := userFailure(Panic{value})
+	f := userFailure(Panic{Value: value})
 	f.metadata = map[string]string{"stack": string(stack)}
 	return f
 }
@@ -111,8 +112,27 @@ func (f *failure) message(token uint64) *holdfastv1.Failed {
 	return &holdfastv1.Failed{
 		FencingToken: token,
 		FailureClass: f.class,
-		Error:        newError(f.reason, f.err.Error(), f.metadata),
+		Error:        newError(f.reason, f.err.Error(), withStack(f.metadata, f.err)),
 	}
+}
+
+// stackOf returns the stack of a panic, or of an exception in a program of the simple mode. Other errors have none.
+func stackOf(err error) string {
+	var thrown interface{ StackTrace() string }
+	if errors.As(err, &thrown) {
+		return thrown.StackTrace()
+	}
+	return ""
+}
+
+// withStack returns the metadata of an error with its stack, if it has one.
+func withStack(metadata map[string]string, err error) map[string]string {
+	all := map[string]string{}
+	if stack := stackOf(err); stack != "" {
+		all["stack"] = stack
+	}
+	maps.Copy(all, metadata)
+	return all
 }
 
 // newError makes an error that can always be encoded: text of user code may be
@@ -133,5 +153,5 @@ func clip(text string) string { return bounded(text, maxErrorText) }
 // sourceError returns the answer to DiscoverSplits where there is none.
 func sourceError(err error) *holdfastv1.Error {
 	f := sourceFailure(err)
-	return newError(f.reason, f.Error(), f.metadata)
+	return newError(f.reason, f.Error(), withStack(f.metadata, err))
 }

@@ -20,7 +20,7 @@ func (a *attempt) operatorSnapshot(checkpoint uint64) operatorSnapshot {
 	a.userCode = false
 	if err != nil {
 		a.log.Warn("the operator state could not be taken", "checkpoint", checkpoint, "error", err)
-		return operatorSnapshot{declined: newError(holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, err.Error(), nil)}
+		return operatorSnapshot{declined: newError(holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, err.Error(), withStack(nil, err))}
 	}
 	if a.source.kept {
 		states = append(states, a.source.snapshot(a.assign.GetOperatorUid()))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"slices"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -80,7 +81,13 @@ func (d *directOutput) release(seq uint64) error {
 	return nil
 }
 
-func write(w io.Writer, buf []byte) error {
+// write calls a writer, which may be user code.
+func write(w io.Writer, buf []byte) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = panicFailure(r, debug.Stack())
+		}
+	}()
 	if _, err := w.Write(buf); err != nil {
 		return userFailure(fmt.Errorf("write output: %w", err))
 	}

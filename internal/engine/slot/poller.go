@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -90,7 +91,7 @@ func (p *poller) run(ctx context.Context, src source.Source, options source.Open
 	}()
 	defer func() {
 		if r := recover(); r != nil {
-			p.deliver(ctx, &polled{err: fmt.Errorf("the source panicked: %v", r)})
+			p.deliver(ctx, &polled{err: fmt.Errorf("the source panicked: %w", Panic{Value: r, Stack: string(debug.Stack())})})
 		}
 	}()
 	if p.member != nil {

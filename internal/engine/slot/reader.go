@@ -85,6 +85,8 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 		if r.session.progress.taken() != nil {
 			r.pass(msg) // somebody waits for it
 		}
+	case *holdfastv1.HostMessage_Peek:
+		r.session.peek(ctx, r.gen, m.Peek)
 	case *holdfastv1.HostMessage_DiscoverSplits:
 		r.session.finders.start(ctx, r, m.DiscoverSplits)
 	case *holdfastv1.HostMessage_GoAway:
@@ -194,6 +196,7 @@ func (r *reader) pass(msg *holdfastv1.HostMessage) {
 func (r *reader) welcome(ctx context.Context, w *holdfastv1.Welcome) {
 	s := r.session
 	r.welcomed = true
+	s.takesReports.Store(w.GetTakesReports())
 	if e := s.cfg.Embedder; e != nil {
 		e.Welcomed(w.GetAddresses())
 	} else {

@@ -31,8 +31,8 @@ type RecordError struct {
 	// Origin is the record of a source that it is, or comes from.
 	Origin Origin
 	// moved is set for a record of another subtask, unless Record is the original. Decoded is then its value.
-	moved   *moved
-	Decoded any
+	moved               *moved
+	Decoded, decodedKey any
 	// onEdge is set for any record of another subtask.
 	onEdge bool
 }
@@ -60,7 +60,7 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 	e.moved = &moved{from: r.Topic}
 	if rt.a.show != nil {
 		key, value := rt.a.show(r)
-		e.moved.key, e.moved.value, e.Decoded = ShownValue(key), ShownValue(value), value
+		e.moved.key, e.moved.value, e.decodedKey, e.Decoded = ShownValue(key), ShownValue(value), key, value
 	}
 	return e
 }
@@ -210,7 +210,14 @@ func shown(value []byte) string {
 }
 
 // Panic is the error that a panic of user code becomes.
-type Panic struct{ Value any }
+type Panic struct {
+	Value any
+	// Stack may be empty.
+	Stack string
+}
+
+// StackTrace returns the stack of the panic.
+func (p Panic) StackTrace() string { return p.Stack }
 
 // Error implements error.
 func (p Panic) Error() string { return fmt.Sprintf("panic: %v", p.Value) }

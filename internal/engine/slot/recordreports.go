@@ -62,9 +62,9 @@ func (s *session) beat(gen uint64) uint64 {
 	s.beatMu.Lock() // the last one sent has the record in hand
 	defer s.beatMu.Unlock()
 	s.beats++
-	s.send(gen, &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Heartbeat{
-		Heartbeat: &holdfastv1.Heartbeat{Sequence: s.beats, Source: s.progress.report(), InHand: s.progress.taken()},
-	}})
+	h := &holdfastv1.Heartbeat{Sequence: s.beats, Source: s.progress.report(), InHand: s.progress.taken()}
+	s.addReports(h)
+	s.send(gen, &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Heartbeat{Heartbeat: h}})
 	return s.beats
 }
 

@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -38,6 +40,10 @@ type session struct {
 	log        *slog.Logger
 	finders    finders
 	progress   progress
+	// samples and probe, which belongs to the current attempt, go into heartbeats if the host takes reports.
+	samples      *probe.Samples
+	probe        atomic.Pointer[probe.Attempt]
+	takesReports atomic.Bool
 
 	// beatMu guards the number of heartbeats.
 	beatMu sync.Mutex
@@ -65,7 +71,7 @@ type session struct {
 }
 
 func newSession(cfg Config, instanceID string, in *inbox, log *slog.Logger) *session {
-	return &session{cfg: cfg, instanceID: instanceID, inbox: in, log: log}
+	return &session{cfg: cfg, instanceID: instanceID, inbox: in, log: log, samples: probe.NewSamples()}
 }
 
 // run opens streams until the job has ended, the slot is told to stop, or an
@@ -174,6 +180,7 @@ func (s *session) hello() *holdfastv1.OperatorMessage {
 		AcceptsTime:     true,
 		TaskSlots:       &s.cfg.TaskSlots,
 		Release:         s.cfg.Release,
+		Process:         s.cfg.Process,
 	}
 	if attempt := s.heldAttempt(); attempt != 0 {
 		h.Resume = &holdfastv1.ResumeAttempt{Attempt: attempt}

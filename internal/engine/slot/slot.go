@@ -21,6 +21,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -37,6 +38,9 @@ type Config struct {
 	TaskSlots uint32
 	// Release is that of a program which attaches to the job of another one.
 	Release string
+	// Process describes the process for people, and LogLines has its lines for the host. Either may be nil.
+	Process  *holdfastv1.Process
+	LogLines *probe.Log
 	// Sources by operator uid.
 	Sources map[string]source.Source
 	Program Program

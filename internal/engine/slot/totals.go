@@ -67,10 +67,10 @@ func (t *totals) now() []*holdfastv1.OperatorTotals {
 	return all
 }
 
-// shareTotals gives the heartbeats the totals, if that is due. It is called between two records.
+// shareTotals gives the heartbeats the totals and the gauges, if that is due. It is called between two records. Gauges may change at any time.
 func (a *attempt) shareTotals() {
 	if at, due := a.totalsDue(); due && !time.Now().Before(at) {
-		a.totals.stale, a.totals.sharedAt = false, time.Now()
+		a.totals.stale, a.totals.sharedAt = a.probe.Metrics.ReadGauges(), time.Now()
 		a.slot.session.progress.counted(a.totals.now())
 	}
 }

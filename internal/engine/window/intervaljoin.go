@@ -76,15 +76,14 @@ func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	return j.time.RegisterEventTimeTimer(at)
 }
 
-// admit counts the current value if it is late. keep reports whether a partner may still come for it.
+// admit reports whether the current value is in time. keep reports whether a partner may still come for it.
 func (j *intervalJoin[K, L, R, OUT]) admit(at, span int64) (inTime, keep bool) {
 	inTime, keep = max(at, at+span) > j.time.DataTime(), at+span > j.time.DataTime()
 	if j.strict {
 		inTime, keep = at >= j.time.CurrentWatermark(), true
 	}
-	if inTime = inTime && !j.op.Task.IsRevision(); !inTime {
-		j.op.CountLate("")
-	} else if j.alone != nil && !j.strict && max(at, at+span) <= j.time.CurrentWatermark() {
+	inTime = inTime && !j.op.Task.IsRevision()
+	if inTime && j.alone != nil && !j.strict && max(at, at+span) <= j.time.CurrentWatermark() {
 		j.op.NoticeBehindWatermark("left values that were emitted without a partner are not taken back")
 	}
 	return inTime, keep
@@ -94,6 +93,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 	at := j.time.Timestamp()
 	inTime, keep := j.admit(at, j.leftSpan)
 	if !inTime {
+		chain.Late(j.op, "", LeftState, v)
 		return nil
 	}
 	others, err := j.right.between(at+j.lower, at+j.upper)
@@ -136,6 +136,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 	at := j.time.Timestamp()
 	inTime, keep := j.admit(at, j.rightSpan)
 	if !inTime {
+		chain.Late(j.op, "", RightState, v)
 		return nil
 	}
 	others, err := j.left.between(at-j.upper, at-j.lower)

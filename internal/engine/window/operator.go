@@ -99,10 +99,10 @@ func (w *operator[K, T, V, OUT]) takeValue(v T) (inTime bool, err error) {
 
 func (w *operator[K, T, V, OUT]) takeLate(v T) error {
 	if w.late == nil {
-		w.op.CountLate("")
+		chain.Late(w.op, "", ElementsState, v)
 		return nil
 	}
-	w.op.CountLate(*w.plan.Late)
+	chain.Late(w.op, *w.plan.Late, ElementsState, v)
 	w.late.Collect(v)
 	return nil
 }

@@ -159,7 +159,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, _ *chain.Collector[OUT]) error {
 	at, reached := j.time.Timestamp(), j.time.CurrentWatermark()
 	if at <= j.time.DataTime() || j.op.Task.IsRevision() {
-		j.op.CountLate("") // the row of its time may be gone
+		chain.Late(j.op, "", LeftState, v) // the row of its time may be gone
 		return nil
 	}
 	if _, err := j.waiting.append(at, v); err != nil {
@@ -175,7 +175,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, _ *chain.Collector[OUT]
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT]) error {
 	if j.op.Task.IsRevision() {
-		j.op.CountLate("")
+		chain.Late(j.op, "", RightState, r)
 		return nil
 	}
 	at, version := j.time.Timestamp(), []R{}

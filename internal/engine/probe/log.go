@@ -1,0 +1,93 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// maxLines bounds the lines that wait for a heartbeat; the oldest give way.
+const maxLines = 100
+
+// Log holds the log lines that a process has yet to send. It is safe for concurrent use. A nil Log keeps nothing.
+type Log struct {
+	mu    sync.Mutex
+	lines []*holdfastv1.LogLine
+}
+
+// Add keeps a line that was written at a time in ms since 1970.
+func (l *Log) Add(timeMs int64, level, text string) {
+	if l == nil {
+		return
+	}
+	line := &holdfastv1.LogLine{TimeMs: timeMs, Level: Cut(level, len("ERROR+10")), Text: Cut(text, MaxLineBytes)}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lines = append(l.lines[max(len(l.lines)+1-maxLines, 0):], line)
+}
+
+// Take removes and returns the lines so far.
+func (l *Log) Take() (lines []*holdfastv1.LogLine) {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	lines, l.lines = l.lines, nil
+	return lines
+}
+
+// Tee returns a logger that writes to the given one, and keeps a copy of what that one accepts from level INFO up.
+func (l *Log) Tee(to *slog.Logger) *slog.Logger { return slog.New(tee{Handler: to.Handler(), log: l}) }
+
+type tee struct {
+	slog.Handler
+	log *Log
+	// attrs are formatted already, and group is the prefix of further keys.
+	attrs, group string
+}
+
+// Handle implements slog.Handler.
+func (t tee) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level >= slog.LevelInfo {
+		var b strings.Builder
+		for a := range r.Attrs {
+			b.WriteString(t.format(a))
+		}
+		t.log.Add(time.Now().UnixMilli(), r.Level.String(), r.Message+t.attrs+b.String())
+	}
+	return t.Handler.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (t tee) WithAttrs(attrs []slog.Attr) slog.Handler {
+	for _, a := range attrs {
+		t.attrs += t.format(a)
+	}
+	t.Handler = t.Handler.WithAttrs(attrs)
+	return t
+}
+
+// WithGroup implements slog.Handler.
+func (t tee) WithGroup(name string) slog.Handler {
+	t.Handler, t.group = t.Handler.WithGroup(name), t.group+name+"."
+	return t
+}
+
+// format resolves values at every depth, so that a slog.LogValuer hides its secret here too.
+func (t tee) format(a slog.Attr) (text string) {
+	v := a.Value.Resolve()
+	if v.Kind() != slog.KindGroup {
+		return fmt.Sprintf(" %s%s=%v", t.group, a.Key, v)
+	}
+	t.group += a.Key + "."
+	for _, member := range v.Group() {
+		text += t.format(member)
+	}
+	return text
+}

@@ -1,0 +1,84 @@
+package probe
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// sampleEvery is a prime number of milliseconds, so that sampling does not keep step with timers of user code.
+	sampleEvery = 23 * time.Millisecond
+	// rateWindow is the least time over which a share is computed.
+	rateWindow = 2 * time.Second
+)
+
+// busyTime turns the total time of a function into its share of the last seconds.
+type busyTime struct {
+	total time.Duration
+	// The current window began at since, when the total was before.
+	since  time.Time
+	before time.Duration
+	// msPerSecond is the share in the last window.
+	msPerSecond uint32
+}
+
+func (b *busyTime) rate(now time.Time) uint32 {
+	if window := now.Sub(b.since); window >= rateWindow {
+		b.msPerSecond = uint32(1000 * min(max(b.total-b.before, 0), window) / window)
+		b.since, b.before = now, b.total
+	}
+	return b.msPerSecond
+}
+
+// sampler has the attempts that are sampled. One goroutine serves them all, so that many idle subtasks cause few wake-ups.
+var sampler = struct {
+	sync.Mutex
+	attempts map[*Attempt]func() string
+	running  bool
+}{attempts: map[*Attempt]func() string{}}
+
+// StartSampling measures the time of the operators with these uids, until StopSampling. Another goroutine calls current, which
+// returns the uid of the operator that is running, or "".
+func (a *Attempt) StartSampling(uids []string, current func() string) {
+	a.mu.Lock()
+	for _, uid := range uids {
+		a.times[uid] = &busyTime{since: time.Now()}
+	}
+	a.mu.Unlock()
+	sampler.Lock()
+	defer sampler.Unlock()
+	if sampler.attempts[a] = current; !sampler.running {
+		sampler.running = true
+		go sample()
+	}
+}
+
+// StopSampling ends the measurement, if there is one.
+func (a *Attempt) StopSampling() {
+	sampler.Lock()
+	defer sampler.Unlock()
+	delete(sampler.attempts, a)
+}
+
+// sample runs while there are attempts. Each sample stands for the time since the previous one.
+func sample() {
+	for last, running := time.Now(), true; running; {
+		time.Sleep(sampleEvery)
+		now := time.Now()
+		sampler.Lock()
+		for a, current := range sampler.attempts {
+			a.charge(current(), now.Sub(last))
+		}
+		running = len(sampler.attempts) > 0
+		sampler.running, last = running, now
+		sampler.Unlock()
+	}
+}
+
+func (a *Attempt) charge(uid string, d time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if t := a.times[uid]; t != nil {
+		t.total += d
+	}
+}

@@ -1,0 +1,86 @@
+package slot
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// peekEvery is how soon samples leave while somebody waits for them.
+const peekEvery = 100 * time.Millisecond
+
+// Probe returns what collects the attempt's metrics, times and samples.
+func (rt *Runtime) Probe() *probe.Attempt { return rt.a.probe }
+
+// MeasureTimes starts sampling which operator runs. at points to the task's index into uids.
+func (rt *Runtime) MeasureTimes(uids []string, at *int) {
+	rt.a.probe.StartSampling(uids, func() string {
+		if running, i := glance(&rt.a.userCode, at); running && i < len(uids) {
+			return uids[i]
+		}
+		return ""
+	})
+}
+
+// glance reads two variables of the processing goroutine without synchronization, which would cost an atomic store for each record and
+// function. Go's memory model guarantees that a read of one word returns a value that was written.
+//
+//go:norace
+//go:noinline
+func glance(userCode *bool, at *int) (bool, int) { return *userCode, *at }
+
+// SampleFailed keeps a sample of a unit that has failed in an operator of the chain.
+func (rt *Runtime) SampleFailed(operatorUID string, e *RecordError) {
+	rt.a.probe.Samples.Dropped(holdfastv1.SampleKind_SAMPLE_KIND_FAILED, operatorUID, func() probe.Record {
+		r := probe.Record{Key: e.Record.Key, Value: e.Record.Value, Timestamp: e.Record.TimestampMillis, Detail: e.Origin.String()}
+		if e.Unit != "" {
+			r.Detail = e.Where
+		} else if e.moved != nil {
+			r.Key, r.Value = e.decodedKey, e.Decoded
+		}
+		r.Detail += ": " + e.Why()
+		return r
+	})
+}
+
+// peek opens a tap, and sends its samples without waiting for the next regular heartbeat (rule 18.4).
+func (s *session) peek(ctx context.Context, gen uint64, p *holdfastv1.Peek) {
+	wait := time.Duration(p.GetWaitMs()) * time.Millisecond
+	s.samples.Tap(p.GetOperator()).Open(p.GetLimit(), wait)
+	go s.sendSamples(ctx, gen, wait)
+}
+
+func (s *session) sendSamples(ctx context.Context, gen uint64, wait time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(peekEvery):
+			if s.samples.Pending() {
+				s.beat(gen)
+			}
+		}
+	}
+}
+
+// addReports adds to a heartbeat what section 18 describes, if the host takes that.
+func (s *session) addReports(h *holdfastv1.Heartbeat) {
+	if !s.takesReports.Load() {
+		return
+	}
+	h.Samples, h.LogLines = s.samples.Take(), s.cfg.LogLines.Take()
+	if p := s.probe.Load(); p != nil && h.Source != nil {
+		p.Report(h.Source)
+	}
+}
+
+// sendReports sends the samples and log lines at once. An attempt calls it before it ends, because its process may end with it.
+func (a *attempt) sendReports() {
+	if s := a.slot.session; s.takesReports.Load() {
+		s.beat(a.link.gen)
+	}
+}

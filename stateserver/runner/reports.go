@@ -1,0 +1,83 @@
+package runner
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+)
+
+// reportEvery is how often a program is asked for a report.
+const reportEvery = time.Second
+
+// reports says where the reports of a program go. The session's mu guards it.
+type reports struct {
+	// wanted is set if the program sends reports, and asked while one is awaited.
+	wanted, asked bool
+	// instances are by their numbers.
+	instances map[uint32]*probe.Remote
+	log       *probe.Log
+}
+
+// askForReport asks the program for a report, unless it still owes one.
+func (x *session) askForReport() {
+	var ask bool
+	x.change(func() { ask, x.reports.asked = x.reports.wanted && !x.reports.asked, x.reports.wanted })
+	if ask {
+		x.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_ReportWanted{ReportWanted: &simplev1.ReportWanted{}}})
+	}
+}
+
+// reported passes a report on to the slots, whose heartbeats carry it to their hosts.
+func (x *session) reported(r *simplev1.Report) {
+	byInstance := map[uint32][]*simplev1.FunctionReport{}
+	for _, f := range r.GetFunctions() {
+		byInstance[f.GetInstance()] = append(byInstance[f.GetInstance()], f)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.reports.asked = false
+	for number, functions := range byInstance {
+		if remote := x.reports.instances[number]; remote != nil { // else it was closed meanwhile
+			remote.Update(functions)
+		}
+	}
+	for _, line := range r.GetLogLines() {
+		x.reports.log.Add(line.GetTimeMs(), line.GetLevel(), line.GetText())
+	}
+}
+
+// startReports connects the instance with the probe of its attempt, if the program reports.
+func (in *instance) startReports(at rounds.Place) {
+	in.session.change(func() {
+		if r := &in.session.reports; r.wanted && at.Probe != nil {
+			in.samples, r.instances[in.number] = at.Probe.Samples, at.Probe.Remote(at.OperatorUID)
+		}
+	})
+}
+
+func (in *instance) stopReports() {
+	in.session.change(func() { delete(in.session.reports.instances, in.number) })
+}
+
+// sampling asks for samples in a call while somebody peeks, and returns a take that also keeps them. take may be nil.
+func (in *instance) sampling(c *simplev1.Call, b *rounds.Batch, take func(*simplev1.Answer) error) func(*simplev1.Answer) error {
+	if in.samples != nil {
+		c.Peeks = in.samples.Wanted()
+	}
+	if c.Peeks == nil {
+		return take
+	}
+	return func(a *simplev1.Answer) error {
+		for _, s := range a.GetSamples() {
+			if c.Peeks[s.GetFunction()] > 0 && int(s.GetCause()) < len(b.Times) {
+				in.samples.Tap(s.GetFunction()).Add(probe.Record{Value: s.GetValue(), Timestamp: b.Times[s.GetCause()]})
+			}
+		}
+		if take == nil {
+			return nil
+		}
+		return take(a)
+	}
+}
