@@ -27,7 +27,7 @@ type flowCollector struct{ s *Server }
 
 // Describe implements prometheus.Collector.
 func (c flowCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{timeDesc, flowDesc, flowB, fillDesc, hotDesc, markDesc, lateDesc} {
+	for _, d := range []*prometheus.Desc{timeDesc, flowDesc, flowB, fillDesc, hotDesc, markDesc, lateDesc, functionDesc, userCounterDesc, userGaugeDesc, userHistogramDesc} {
 		ch <- d
 	}
 }
@@ -48,6 +48,7 @@ func (c flowCollector) Collect(ch chan<- prometheus.Metric) {
 			continue // while a job ends and its successor begins, streams of both may be here
 		}
 		seen[of] = true
+		collectUserCode(ch, of.job, of.index, f)
 		counter := func(d *prometheus.Desc, v float64, label string) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, of.job, of.operator, of.index, label)
 		}

@@ -79,3 +79,8 @@ func (p *peerService) CheckDirectory(ctx context.Context, r *internalv1.CheckDir
 func (p *peerService) FindOffsets(ctx context.Context, r *internalv1.FindOffsetsRequest) (*internalv1.FindOffsetsResponse, error) {
 	return p.s.sessions.FindOffsets(ctx, r)
 }
+
+// Inspect implements internalv1.PeerServiceServer.
+func (p *peerService) Inspect(ctx context.Context, r *internalv1.InspectRequest) (*internalv1.InspectResponse, error) {
+	return p.s.sessions.Inspect(ctx, r), nil
+}

@@ -204,7 +204,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	s.exporter = leader.NewExporter(s.node, s.lead, s.directories, s.states.Source, s.publishers.DeleteTopics, s.log)
 	s.admin = admin.New(s.node, admin.Config{
 		States: s.states, Storages: cfg.Storages, Connectors: cfg.Connectors, Publishers: s.publishers, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
-		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets,
+		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets, Inspect: s.sessions.Inspect,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
 		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger,

@@ -148,9 +148,12 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds to a job's description what hosts report about its subtasks' throughput, restores and uploads, and
+// DescribeFlow adds to a job's description what hosts report about its processes and its subtasks' throughput, restores and uploads, and
 // updates its totals. A description without subtasks gets only the totals.
 func (d *Driver) DescribeFlow(now time.Time, m *coordinator.Machine, to *holdfastv1.JobDescription) {
+	if len(to.GetSubtasks()) > 0 {
+		to.Processes = d.describeProcesses(now, to)
+	}
 	j := m.JobRecord(to.GetSummary().GetJobId())
 	if j == nil || coordinator.Ended(j.Status) {
 		return

@@ -64,6 +64,8 @@ type Driver struct {
 	quotasAt time.Time             // when quotas are looked at next
 	agents   agentWatch
 	spread   spread
+
+	processes knownProcesses
 }
 
 // some reports whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
@@ -137,6 +139,7 @@ func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 		inHand[x.SessionId] = x
 	}
 	keepFlows(d.reports[r.NodeId], r.Streams)
+	d.processes.note(r.Streams)
 	_, heard := d.reports[r.NodeId]
 	d.reports[r.NodeId] = report{
 		inHand: inHand,

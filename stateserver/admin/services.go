@@ -50,6 +50,8 @@ type Config struct {
 	KeepState time.Duration
 	// FindOffsets asks a process whose stream is on this node where a source continues.
 	FindOffsets func(ctx context.Context, r *internalv1.FindOffsetsRequest) (*internalv1.FindOffsetsResponse, error)
+	// Inspect returns what programs have reported to this node.
+	Inspect func(ctx context.Context, r *internalv1.InspectRequest) *internalv1.InspectResponse
 	// SilentAgents returns those of which nothing was heard for too long, where this node leads.
 	SilentAgents func(members []string) []string
 	// Silence is since when nothing was heard of an agent, where this node leads.

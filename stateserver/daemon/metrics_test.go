@@ -217,6 +217,8 @@ func kindOf(t *testing.T, name string, shown map[string]*dto.MetricFamily) strin
 	byName := "gauge"
 	if strings.HasSuffix(name, "_total") {
 		byName = "counter"
+	} else if strings.HasSuffix(name, "_histogram") {
+		byName = "histogram"
 	}
 	f := shown[name]
 	if f == nil {

@@ -38,13 +38,14 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	if t.at.Sub(h.last.at) < flowEvery {
 		return
 	}
+	x.onProbed(p)
 	if x.hold.edges != nil {
 		t.edges = x.hold.edges.port.Counters()
 	}
 	if !h.last.at.IsZero() {
 		h.fresh, h.hottest = x.hold.edges.with(h.last.rates(t)), 0
 		x.hold.time.describe(h.fresh)
-		h.fresh.Totals = x.totals(p.Totals)
+		h.fresh.Totals, h.fresh.Functions = x.totals(slices.Concat(p.Totals, x.metricsNotice())), x.hold.probed.functions
 		if hot := h.fresh.HotKeys; len(hot) > 0 {
 			h.hottest = hot[0].Percent
 		}
@@ -115,6 +116,10 @@ type SubtaskFlow struct {
 	// WatermarkMs is how far event time has come; nil: not yet anywhere, or the job has none. LateRecords came too late.
 	WatermarkMs *int64
 	LateRecords uint64
+	// Functions and Metrics are those of user code, and must not be changed.
+	Functions        []*holdfastv1.FunctionTime
+	Metrics          []*holdfastv1.Metric
+	MetricsTruncated bool
 
 	token uint64
 }
@@ -131,6 +136,7 @@ func (h *Sessions) Flows() []SubtaskFlow {
 		if last := hold.flow.last; !last.at.IsZero() && hold.token >= found[hold.subtask].token {
 			f := SubtaskFlow{JobID: s.jobID, Operator: hold.source.operator, Index: hold.index, Records: hold.source.records, Times: last.times, token: hold.token}
 			f.WatermarkMs, f.LateRecords = hold.time.watermarkMs(), hold.source.late
+			f.Functions, f.Metrics, f.MetricsTruncated = hold.probed.functions, hold.probed.metrics, hold.probed.truncated
 			if e := hold.edges; e != nil {
 				f.Inputs, f.Outputs, f.Edges, f.QueueFill = e.inputs, e.outputs, e.port.Counters(), e.port.QueueFill()
 				f.HottestKey = float64(hold.flow.hottest) / 100

@@ -126,7 +126,5 @@ func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.Op
 	if len(reported) == 0 || !feature.OperatorTotals.EnabledAt(x.node.ClusterVersion()) {
 		return nil
 	}
-	var chain []string
-	x.view(func(m *coordinator.Machine) { chain = m.ChainOf(x.hold.subtask) })
-	return coordinator.BoundTotals(reported, chain)
+	return coordinator.BoundTotals(reported, x.chain())
 }

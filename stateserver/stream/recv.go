@@ -51,6 +51,7 @@ func (x *session) handle(m *holdfastv1.OperatorMessage) {
 	case *holdfastv1.OperatorMessage_Heartbeat:
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_HeartbeatEcho{HeartbeatEcho: &holdfastv1.HeartbeatEcho{Sequence: f.Heartbeat.GetSequence()}}})
 		x.onProgress(f.Heartbeat.GetSource())
+		x.onSamplesAndLines(f.Heartbeat)
 		x.onInHand(f.Heartbeat.GetInHand(), f.Heartbeat.GetSource().GetAttempt())
 	case *holdfastv1.OperatorMessage_Flush:
 		x.onFlush(f.Flush)

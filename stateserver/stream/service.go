@@ -223,7 +223,7 @@ func (o *Service) welcome(x *session) *holdfastv1.HostMessage {
 		SessionId: x.id, ClusterId: o.node.ClusterID(), NodeId: o.node.ID(), ServerVersion: version.Version,
 		HeartbeatIntervalMs: uint32(o.cfg.HeartbeatInterval.Milliseconds()),
 		SessionTimeoutMs:    uint32(o.cfg.SessionTimeout.Milliseconds()), Limits: x.limits,
-		Divides: x.divides(),
+		Divides: x.divides(), TakesReports: true,
 	}
 	x.view(func(m *coordinator.Machine) {
 		w.Addresses = m.ClientAddresses()

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/inspect"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
@@ -49,13 +50,14 @@ type Node interface {
 // Three goroutines serve it: recv reads and judges frames, follow turns facts
 // of this node's state into messages, send writes. They share what mu guards.
 type session struct {
-	s      *Service
-	node   Node
-	log    *slog.Logger
-	id     string
-	hello  *holdfastv1.Hello
-	jobID  string
-	limits *holdfastv1.Limits
+	s       *Service
+	node    Node
+	log     *slog.Logger
+	id      string
+	hello   *holdfastv1.Hello
+	process *holdfastv1.Process
+	jobID   string
+	limits  *holdfastv1.Limits
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -80,6 +82,9 @@ type session struct {
 	soughtCount uint64
 	// resuming is the attempt that Hello.resume named, until it is settled.
 	resuming uint64
+	peeks    []*peek
+	// lastIndex is the index of the newest subtask. Its samples may still come after the stream has lost it.
+	lastIndex uint32
 }
 
 // held is the subtask that a stream holds.
@@ -109,6 +114,7 @@ type held struct {
 	source     sourceProgress
 	index      uint32 // of the subtask
 	flow       flow
+	probed     probed
 	// inHand is the record that the client said it takes, if it says so.
 	inHand      *holdfastv1.RecordPlace
 	inHandSince time.Time
@@ -132,7 +138,7 @@ func newSession(ctx context.Context, s *Service, hello *holdfastv1.Hello) *sessi
 	ctx, cancel := context.WithCancelCause(ctx)
 	x := &session{
 		s: s, node: s.node, id: link.RandomID(), hello: hello, jobID: hello.JobId, limits: Limits(), ctx: ctx, cancel: cancel,
-		out: make(chan *holdfastv1.HostMessage, outgoingQueue), pokes: make(chan struct{}, 1),
+		out: make(chan *holdfastv1.HostMessage, outgoingQueue), pokes: make(chan struct{}, 1), process: inspect.ProcessOf(hello),
 	}
 	x.gets = getQueue{x: x, calls: make(chan *getCall, maxGetsOpen), values: make(chan *holdfastv1.HostMessage)}
 	x.moves.x = x
@@ -144,7 +150,7 @@ func (x *session) describe() *internalv1.OperatorStream {
 	s := &internalv1.OperatorStream{
 		SessionId: x.id, JobId: x.jobID, OperatorUids: x.hello.OperatorUids,
 		InstanceId: x.hello.InstanceId, ProcessId: x.hello.ProcessId, AcceptsMoves: x.hello.AcceptsMoves, AcceptsEdges: x.hello.AcceptsEdges, ClientName: x.hello.ClientName,
-		TaskSlots: x.hello.TaskSlots, Release: x.hello.Release, AcceptsTime: x.hello.AcceptsTime,
+		TaskSlots: x.hello.TaskSlots, Release: x.hello.Release, AcceptsTime: x.hello.AcceptsTime, Process: x.process,
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -200,6 +206,7 @@ func (x *session) take(f facts, nextSeq uint64) {
 		checkpoints: v.CheckpointsEnabled, begunAfter: v.LatestCompleted, toldSplits: len(f.assign.Splits), state: &logState{session: x},
 	}
 	x.hold.shape.operatorStates = f.operatorStates
+	x.lastIndex = x.hold.index
 	x.openEdges(f)
 	x.beginOutput(f)
 	x.beginTime(f)

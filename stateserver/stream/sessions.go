@@ -8,6 +8,7 @@ import (
 	"time"
 
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	"github.com/holdfast-io/holdfast/stateserver/inspect"
 )
 
 // exitedKept is how long a host repeats that a process is gone, or has closed its stream.
@@ -21,6 +22,7 @@ const maxExited = 1024
 type Sessions struct {
 	// Changed wakes the reporter.
 	Changed chan struct{}
+	recent  inspect.Recent
 
 	mu       sync.Mutex
 	byID     map[string]*session
