@@ -50,7 +50,7 @@ func (a *app) root() *cobra.Command {
 	status := nodes.Status()
 	status.Hidden, status.Example = true, "  holdfast status"
 	root.AddCommand(status)
-	root.AddCommand(runs.Run(), jobs.List(), jobs.Describe(), runs.Logs(), jobs.Stop(), jobs.Cancel(), jobs.Restore(), jobs.Resume())
+	root.AddCommand(runs.Run(), jobs.List(), jobs.Describe(), runs.Logs(), jobs.Peek(), jobs.Metrics(), jobs.Stop(), jobs.Cancel(), jobs.Restore(), jobs.Resume())
 	root.AddCommand(jobs.Rescale(), jobs.Rollback(), jobs.Lock(false), jobs.Lock(true), jobs.Checkpoint(), jobs.Checkpoints(), sinks.Sink())
 	root.AddCommand(states.State(), jobs.Savepoint(), jobs.Seek(), states.Diff(), states.Verify())
 	root.AddCommand((&letters.Commands{App: a.App}).DeadLetters())

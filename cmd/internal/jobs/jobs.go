@@ -30,6 +30,18 @@ func Call[T any](ctx context.Context, c *connect.Cluster, call func(context.Cont
 	return answer, err
 }
 
+// askAllWait is how long a node may take to collect the answers of all nodes, of which some may be down.
+const askAllWait = 10 * time.Second
+
+// AskAll is like Call, for a call in which the node asks all nodes, and waits for the given time besides.
+func AskAll[T any](ctx context.Context, c *connect.Cluster, wait time.Duration, call func(context.Context, holdfastv1.JobServiceClient) (T, error)) (answer T, err error) {
+	err = c.DoWithin(ctx, askAllWait+wait, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
+		answer, err = call(ctx, holdfastv1.NewJobServiceClient(conn))
+		return err
+	})
+	return answer, err
+}
+
 // List lists the jobs.
 func List(ctx context.Context, c *connect.Cluster) ([]*holdfastv1.JobSummary, error) {
 	answer, err := Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.ListResponse, error) {

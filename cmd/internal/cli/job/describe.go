@@ -35,7 +35,8 @@ totals count since the job began, through restarts and new versions.
 
 For a job with several operators, a table shows the recent throughput of each chain and how
 its slowest subtask spends its time. A chain is listed under its first operator. A subtask is
-back-pressured while it waits for downstream subtasks to accept its records.
+back-pressured while it waits for downstream subtasks to accept its records. Another table
+shows how much of that time goes into each function.
 
 With --watch, the records read per second are shown too, computed from the positions in the
 job's checkpoints.`,
@@ -114,10 +115,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	}
 	a.WriteField(w, "subtasks", "%d of %d running, %d on standby, %s", v.SubtasksRunning, v.Subtasks, v.StandbySlots, view.Plural(v.restarts, "restart", "restarts"))
 	a.writeTransfers(w, v.SubtaskList)
-	if i := slices.IndexFunc(v.Flow, func(f flowView) bool { return f.OperatorUID == v.SlowestOperator }); i >= 0 {
-		f := v.Flow[i]
-		a.WriteField(w, "slowest", "%s: subtask %d is busy %s of the time, and others wait for it", f.OperatorUID, *f.SlowestSubtask, shareText(f.Busy))
-	}
+	a.writeSlowest(w, v)
 	for _, f := range v.Flow {
 		if len(f.HotKeys) > 0 && *f.Busy >= jobview.BusyMs {
 			a.WriteField(w, "hot keys", "%s: subtask %d has %s of its records", f.OperatorUID, *f.SlowestSubtask, hotText(f.HotKeys))
@@ -170,7 +168,7 @@ func descriptionTables(v descriptionView) []render.Table {
 	positions := render.Table{Header: []string{"SUBTASK", "SPLIT", "NEXT OFFSET", "HIGH WATERMARK", "LAG"}}
 	for _, s := range v.SubtaskList {
 		name := fmt.Sprintf("%s/%d", s.OperatorUID, s.Index)
-		subtasks.Add(name, s.Status, v.attempt(s.OperatorUID, s.Index, s.Attempt), view.DashZero(s.RestoredCheckpoint), view.NodeText(s.NodeName, s.NodeID), view.OrDash(s.ProcessID))
+		subtasks.Add(name, s.Status, v.attempt(s.OperatorUID, s.Index, s.Attempt), view.DashZero(s.RestoredCheckpoint), view.NodeText(s.NodeName, s.NodeID), v.process(s.ProcessID))
 		for _, z := range s.States {
 			if z.Unknown {
 				sizes.Add(name, z.Name, "-", "-", "-")
@@ -182,7 +180,7 @@ func descriptionTables(v descriptionView) []render.Table {
 			positions.Add(name, fmt.Sprintf("%s/%d", p.Topic, p.Partition), p.NextOffset, dashNil(p.HighWatermark), dashNil(p.Lag))
 		}
 	}
-	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), subtasks, sizes, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
+	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), functionTable(v.Functions), processTable(v), subtasks, sizes, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 }
 
 // limit is that of a state, and from 80 % on how full it is.

@@ -96,6 +96,10 @@ type descriptionView struct {
 	// Flow is by operator that begins a chain. SlowestOperator is the one that others wait for.
 	Flow            []flowView `json:"flow,omitempty"`
 	SlowestOperator string     `json:"slowest_operator,omitempty"`
+	// Functions are sorted by their time, slowest first.
+	Functions    []jobview.Function    `json:"functions,omitempty"`
+	SlowFunction *jobview.Function     `json:"slow_function,omitempty"`
+	Processes    []*holdfastv1.Process `json:"processes,omitempty"`
 	// Generations are the versions of its program, oldest first.
 	Generations []generationView `json:"generations,omitempty"`
 	Locked      bool             `json:"locked,omitempty"`
@@ -158,6 +162,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 	}
 	graph := jobview.Of(d)
 	v.Flow, v.Totals = viewChains(graph, keyTypes), viewTotals(d.GetTotals())
+	v.Functions, v.SlowFunction, v.Processes = jobview.Functions(d.GetSubtasks()), jobview.SlowFunction(d.GetSubtasks()), d.GetProcesses()
 	v.eventTime = eventTime(graph, time.Now())
 	if c := graph.Slowest(); c != nil {
 		v.SlowestOperator = c.UID()

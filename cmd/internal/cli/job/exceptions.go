@@ -80,7 +80,7 @@ func (e exceptionView) node() string { return view.NodeText(e.NodeName, e.NodeID
 func (a *Commands) writeExceptions(w io.Writer, v descriptionView, list []exceptionView) error {
 	t := render.Table{Header: []string{"EXCEPTION AT", "CLASS", "SUBTASK", "NODE", "PROCESS", "ATTEMPT", "WHAT"}, Spare: []string{"PROCESS", "NODE", "ATTEMPT"}}
 	for _, e := range list[:min(len(list), exceptionsShown)] {
-		t.Add(render.Time(e.TimeMs), e.Class, e.subtask(), e.node(), view.OrDash(e.ProcessID), v.attempt(e.OperatorUID, e.SubtaskIndex, e.Attempt), e.Error.Line())
+		t.Add(render.Time(e.TimeMs), e.Class, e.subtask(), e.node(), v.process(e.ProcessID), v.attempt(e.OperatorUID, e.SubtaskIndex, e.Attempt), e.Error.Line())
 	}
 	if err := a.Table(w, t); err != nil {
 		return err
@@ -107,7 +107,7 @@ func (a *Commands) writeStacks(w io.Writer, v descriptionView) error {
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintf(w, "%s  %s  %s  node %s  process %s  attempt %s\n", a.Style.Bold(render.Time(e.TimeMs)), a.Style.Word(e.Class), e.subtask(),
-			e.node(), view.OrDash(e.ProcessID), v.attempt(e.OperatorUID, e.SubtaskIndex, e.Attempt))
+			e.node(), v.process(e.ProcessID), v.attempt(e.OperatorUID, e.SubtaskIndex, e.Attempt))
 		for line := range strings.Lines(strings.TrimSpace(e.Error.String())) {
 			fmt.Fprintf(w, "  %s\n", strings.TrimRight(line, "\n"))
 		}

@@ -28,8 +28,8 @@ import (
 const followEvery = 200 * time.Millisecond
 
 type logsFlags struct {
-	follow, all bool
-	tail        int
+	follow, all, cluster bool
+	tail                 int
 }
 
 // Logs returns `holdfast logs`.
@@ -39,12 +39,16 @@ func (a *Commands) Logs() *cobra.Command {
 		Use: "logs JOB", GroupID: core.GroupJobs, Short: "Print the logs and output of a job's processes", Args: core.Exactly("JOB"),
 		Long: `These are the files of processes that you started with ` + "`holdfast run`" + ` on this machine:
 the log (stderr) and the output (stdout) of each process that runs, or ran last. A line
-names each file. -o json lists the files instead.`,
-		Example:           "  holdfast logs CheckpointExample\n  holdfast logs CheckpointExample -f --tail 20",
+names each file. -o json lists the files instead.
+
+--cluster prints the recent log lines that the job's processes have sent to the nodes,
+wherever they run. That needs the role read-state.`,
+		Example:           "  holdfast logs CheckpointExample\n  holdfast logs CheckpointExample -f --tail 20\n  holdfast logs CheckpointExample --cluster",
 		ValidArgsFunction: a.CompleteJobs(core.AnyJob, nil),
 	}
 	cmd.Flags().BoolVarP(&f.follow, "follow", "f", false, "keep printing new output until Ctrl-C, including that of later processes")
 	cmd.Flags().BoolVar(&f.all, "all", false, "print the files of earlier processes too")
+	cmd.Flags().BoolVar(&f.cluster, "cluster", false, "print the recent lines of all processes, which the nodes keep")
 	cmd.Flags().IntVar(&f.tail, "tail", -1, "number of `lines` to print from the end of each file; -1 prints all")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error { return a.logs(ctx, args[0], f) })
 	return cmd
@@ -63,6 +67,9 @@ type processView struct {
 }
 
 func (a *Commands) logs(ctx context.Context, job string, f logsFlags) error {
+	if f.cluster {
+		return a.clusterLogs(ctx, job, f)
+	}
 	belongs, err := a.runsOf(ctx, job)
 	if err != nil {
 		return err
@@ -80,7 +87,7 @@ func (a *Commands) logs(ctx context.Context, job string, f logsFlags) error {
 		return err
 	}
 	if len(list) == 0 {
-		return exit.Errorf(exit.NotFound, "you have started no process of the job %s with `holdfast run` on this machine; look for the output of other processes where they were started", job)
+		return exit.Errorf(exit.NotFound, "you have started no process of the job %s with `holdfast run` on this machine; --cluster prints the recent log lines of other processes", job)
 	}
 	return a.Print(map[string]any{"processes": list}, func(w io.Writer) error {
 		p := &logPrinter{out: w, tail: f.tail, read: map[string]int64{}}

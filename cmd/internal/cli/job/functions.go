@@ -1,0 +1,55 @@
+package job
+
+import (
+	"io"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
+)
+
+// shownMs is the time in each second from which a function is listed.
+const shownMs = 10
+
+// writeSlowest names the function that takes most of a subtask's time, or else the chain that others wait for.
+func (a *Commands) writeSlowest(w io.Writer, v descriptionView) {
+	if f := v.SlowFunction; f != nil {
+		a.WriteField(w, "slowest", "%s: subtask %d spends %s of its time in this function", view.Printable(f.Name), f.Subtask, shareText(&f.MsPerSecond))
+	} else if i := slices.IndexFunc(v.Flow, func(f flowView) bool { return f.OperatorUID == v.SlowestOperator }); i >= 0 {
+		f := v.Flow[i]
+		a.WriteField(w, "slowest", "%s: subtask %d is busy %s of the time, and others wait for it", f.OperatorUID, *f.SlowestSubtask, shareText(f.Busy))
+	}
+}
+
+func functionTable(functions []jobview.Function) render.Table {
+	t := render.Table{Header: []string{"FUNCTION", "OPERATOR", "SLOWEST SUBTASK", "TIME"}}
+	for _, f := range functions {
+		if f.MsPerSecond >= shownMs {
+			t.Add(view.Printable(f.Name), f.OperatorUID, f.Subtask, shareText(&f.MsPerSecond))
+		}
+	}
+	return t
+}
+
+// process returns the name of a process for a table.
+func (v descriptionView) process(id string) string {
+	return view.OrDash(view.Printable(jobview.ProcessName(&holdfastv1.JobDescription{Processes: v.Processes}, id)))
+}
+
+func processTable(v descriptionView) render.Table {
+	t := render.Table{Header: []string{"PROCESS", "RELEASE", "CLIENT", "SUBTASKS"}}
+	running := map[string]int{}
+	for _, s := range v.SubtaskList {
+		if s.Status == "RUNNING" {
+			running[s.ProcessID]++
+		}
+	}
+	for _, p := range v.Processes {
+		if n := running[p.GetProcessId()]; n > 0 {
+			t.Add(v.process(p.GetProcessId()), view.OrDash(view.Printable(p.GetRelease())), view.OrDash(view.Printable(p.GetClient())), n)
+		}
+	}
+	return t
+}
