@@ -39,6 +39,7 @@ from .functions import (
 )
 from .kafka import KafkaSource
 from .kafkasink import DeliveryGuarantee, KafkaSink
+from .metrics import Counter, Histogram, MetricGroup
 from .offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
@@ -63,14 +64,14 @@ from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction
 __all__ = [
     "ABSENT", "Absent", "AggregateFunction", "AggregatingState", "AggregatingStateDescriptor", "Attached", "AttachedOperator",
     "Average", "BroadcastState", "Change", "CheckpointingMode", "CoFlatMapFunction", "CoMapFunction", "CoProcessFunction",
-    "Committed", "ConnectedStreams", "Count", "Csv", "CursorSource", "DataStream", "DataStreamSink", "Debezium", "Delete",
-    "DeliveryGuarantee", "EXIT_REFUSED", "EventTimeSessionWindows", "EventTimeTimer", "ExecutionError",
-    "ExternalizedCheckpointRetention", "FileSink", "FileSource", "FilterFunction", "FlatMapFunction", "Function",
+    "Committed", "ConnectedStreams", "Count", "Counter", "Csv", "CursorSource", "DataStream", "DataStreamSink", "Debezium",
+    "Delete", "DeliveryGuarantee", "EXIT_REFUSED", "EventTimeSessionWindows", "EventTimeTimer", "ExecutionError",
+    "ExternalizedCheckpointRetention", "FileSink", "FileSource", "FilterFunction", "FlatMapFunction", "Function", "Histogram",
     "HoldfastError", "JobError", "JobProgramError", "Json", "JsonDeserializationSchema", "JsonSerializationSchema",
     "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic", "KeyedBatch", "KeyedBatchFunction",
     "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState", "ListStateDescriptor", "MapFunction",
-    "MapState", "MapStateDescriptor", "Max", "Min", "OperatorListState", "OutputTag", "Page", "Parquet", "PostgresSink",
-    "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction", "ProcessingTimeSessionWindows",
+    "MapState", "MapStateDescriptor", "Max", "MetricGroup", "Min", "OperatorListState", "OutputTag", "Page", "Parquet",
+    "PostgresSink", "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction", "ProcessingTimeSessionWindows",
     "ProcessingTimeTimer", "ProducerRecord", "QueryClient", "QueryEntry", "RecordErrors", "ReduceFunction", "ReducingState",
     "ReducingStateDescriptor", "Registry", "RestartStrategies", "RuntimeContext", "SimpleStringSchema",
     "SlidingEventTimeWindows", "SlidingProcessingTimeWindows", "StateError", "StateQuery", "StateTtlConfig", "StateVisibility",

@@ -17,7 +17,7 @@ from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
 from .checkpoint import Checkpoints, is_safe
 from .divided import Pages
-from .errors import Failure, StateError, TooLargeError
+from .errors import USER_CODE, Failure, StateError, TooLargeError
 from .eventtime import TELL_EVERY, DueRequest, EventTime
 from .failures import failure, fitted
 from .inputs import Inputs
@@ -69,6 +69,7 @@ class Program:
     copy_bytes: int
     flush_delay: float  # s
     log: logging.Logger
+    forwards_logs: bool = False
 
 
 class Home(Protocol):
@@ -86,6 +87,9 @@ class Home(Protocol):
 
     def announce(self, stream: Stream, record: pb.RecordPlace | None) -> int:
         """Sends a heartbeat that says which record the attempt takes next, and returns its number."""
+
+    def send_reports(self, stream: Stream) -> None:
+        """Sends the samples and log lines at once, because the process may end with the attempt."""
 
     def finished(self, attempt: int) -> None:
         """The attempt has said Finished, and that was acknowledged."""
@@ -184,11 +188,11 @@ class Attempt:
         """Ends the source and the user code. Nothing that is still read is looked at."""
         self.poller.stop()
         closes = [self.task.close, *(output.close for output in self.task.outputs)]
-        self.task.functions, self.task.outputs = [], []
+        self.task.outputs = []
         for close in closes:
             try:
                 close()
-            except Exception:
+            except USER_CODE:
                 self.log.exception("close failed")
 
     def _fail(self, error: BaseException) -> None:
@@ -202,6 +206,9 @@ class Attempt:
                 report.error.reason = errors.ERROR_REASON_USER_CODE  # the other one may suspend the job
         trace = report.error.metadata.get("stack", "").rstrip()
         self.log.error("%s failed: %s%s", self.name, report.error.message, trace and f"\n{trace}")
+        if record is not None and not isinstance(error, Failure):
+            self.task.samples.failed(report.error.metadata["operator"], record, error)
+        self.slot.send_reports(self.link.stream)
         self.state = State.FAILED
         try:
             while self.link.stream.ended.is_set():
@@ -242,9 +249,10 @@ class Attempt:
                 last = batch.last
             else:
                 self.task.published.send()
+                self.task.metrics.read_gauges()
                 if not self.events:
                     with self._times.waiting(self._waits_for()):
-                        self.inbox.wake.wait(self._due())
+                        self.inbox.wake.wait(self.task.metrics.shorten(self._due()))
         self._finish()
 
     def _finish(self) -> None:
@@ -264,8 +272,9 @@ class Attempt:
                     break
             self.wait()
         snapshot = checkpoints.snapshot(0)
-        if "declined" in snapshot:
-            raise Failure(snapshot["declined"].message, snapshot["declined"].reason, pb.FAILURE_CLASS_USER)
+        if (declined := snapshot.get("declined")) is not None:
+            raise Failure(declined.message, declined.reason, pb.FAILURE_CLASS_USER, **declined.metadata)
+        self.slot.send_reports(self.link.stream)
         self.state, totals = State.FINISHED, self.task.totals.proto()
         window.push("finished", pb.Finished(positions=self.poller.positions_now(), totals=totals, **snapshot), 0)
         while window.frames:
@@ -352,6 +361,7 @@ class Attempt:
         """What may come between two records."""
         self._pause()
         self._attend_time()
+        self.task.metrics.read_gauges()
 
     def _attend_time(self) -> None:
         """Fires what is due between two records. At a barrier with DRAIN that is everything, and no record follows."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._proto import job_pb2 as job
+from ._proto.probe_pb2 import SAMPLE_KIND_LATE
 from .codec import same
 from .copies import UNCHANGING, copied
 from .functions import Function, OutputTag, RuntimeContext
@@ -57,6 +58,7 @@ class Builtin(Function):
         self._out, self._sides, self._own = out, sides, own
         self._counts, self._emitted, self._run = task.totals.counts, self._tally.output(), task.units.run
         self._fresh: Each = same if task.reuses_objects else copied  # of what a function gets more than once
+        task.samples.tap(self._emitted).intercept(out, lambda to: setattr(self, "_out", to))
 
     def _put_out(self, results: Iterable[Any], at: int) -> None:
         """Passes on what a function of the program has made, with a time."""
@@ -81,6 +83,8 @@ class Builtin(Function):
         """Counts a value that comes too late, and puts it out at the side if the program reads that output."""
         side = self.late_tag and self._sides.get(self.late_tag.tag_id)
         self._counts[self._tally.late_emitted if side else self._tally.late] += 1
+        if self._task.samples.admits(SAMPLE_KIND_LATE, self._tally.uid):
+            self._sample_late(value, time)
         if "late" not in self._tally.notices:
             where = f"goes to the side output {self.late_tag.tag_id!r}" if side and self.late_tag else "is left out"
             if self._task.revised():
@@ -91,6 +95,15 @@ class Builtin(Function):
             ))
         if side:
             side(value)
+
+    def _sample_late(self, value: Any, time: int) -> None:
+        task, place = self._task, None
+        if (index := task.in_hand()) is not None:
+            place = task.origins.place(index)
+            if value is None and not task.heads:  # a window that only counts may not get its values
+                value = task.batch[index].value()
+        detail = f"{place or 'a record'}: the watermark was {moment(self._time.reached)}"
+        task.samples.add(SAMPLE_KIND_LATE, self._tally.uid, self._operator.current_key(), value, time, detail)
 
     def _note_behind(self, time: int, what: str) -> None:
         """Reports the first value that is taken although the watermark has passed it."""

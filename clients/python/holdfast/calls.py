@@ -50,11 +50,12 @@ def each(
     call, task, uid = method(kind, function, argument), operator.task, operator.uid
     if is_async(call):
         call = task.waiting(call, single=kind in ("Map", "Filter", "CoMap"))  # type: ignore[union-attr]
+    marked = partial(task.function_times.marked, uid=uid)
     if isinstance(function, Builtin):
         function.connect(out, sides, own)
-        operator.time.call, operator.time.sweep = function.on_timer, function.sweeper()
+        operator.time.call, operator.time.sweep = marked(function.on_timer), marked(function.sweeper())
         task.time.add(operator)
-        return function.quick(call)
+        return marked(function.quick(call))
     context, counts, emitted = ProcessContext(operator), task.totals.counts, task.totals.of(uid).output()
 
     def map_(value: Any) -> None:
@@ -96,10 +97,15 @@ def each(
             blame(error, uid)
             raise
 
+    def redirect(to: Each) -> None:
+        nonlocal out
+        out = to
+
     handle = {"Map": map_, "Filter": filter_, "FlatMap": flat_map}.get(kind.removeprefix("Co"), process)
     if operator.time.timers:
         _let_timers_fire(operator, function, out, sides, own)
-    return handle
+    task.samples.tap(emitted).intercept(out, redirect)
+    return marked(handle)
 
 
 def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[str, Any], own: Each) -> None:
@@ -129,7 +135,12 @@ def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[s
         if taken is None or taken(timestamp, name):
             task.units.run(operator, describe, deliver, timestamp, domain, name)
 
-    operator.time.call = on_timer
+    def redirect(to: Each) -> None:
+        nonlocal out
+        out = to
+
+    task.samples.tap(emitted).intercept(out, redirect)
+    operator.time.call = task.function_times.marked(on_timer, operator.uid)
     task.time.add(operator)
 
 
@@ -161,7 +172,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
             values, records = _main(values, records, sides)
         out(values, records)
 
-    return {"Map": map_, "Filter": filter_}.get(kind, flat_map)
+    return task.function_times.marked({"Map": map_, "Filter": filter_}.get(kind, flat_map), operator.uid)
 
 
 def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple[list[Any], list[int]]:

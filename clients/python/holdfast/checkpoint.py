@@ -11,6 +11,7 @@ from ._proto import error_pb2 as errors
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .errors import TooLargeError
+from .failures import failed, fitted, stack
 from .inputs import Inputs
 from .operators import seen_key_types
 from .poller import Poller
@@ -97,7 +98,9 @@ class Checkpoints:
             self._log.warning("checkpoint %d has no operator state: %s", checkpoint, error)
             large = isinstance(error, TooLargeError)
             reason = errors.ERROR_REASON_STATE_TOO_LARGE if large else errors.ERROR_REASON_USER_CODE
-            return {"declined": errors.Error(reason=reason, message=str(error)[:8192])}
+            where = {} if large else {"stack": stack(error.__cause__ or error)}
+            report = failed(pb.FAILURE_CLASS_USER, reason, str(error), where)
+            return {"declined": fitted(report, self._window.limits.message_bytes // 2).error}  # positions need room too
         return {"operator_states": states}
 
     def ready(self) -> bool:

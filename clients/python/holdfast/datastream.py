@@ -293,9 +293,10 @@ class DataStream:
             stage = behind or Stage(Operator(node.uid, False, task), None, None)
             if node.uid in task.published.ids:
                 stage.publishes()
+            put = task.function_times.marked(output.put, node.uid)
             if behind is not None:
-                return output.put
-            stage.call = output.put
+                return put
+            stage.call = put
             task.stages.append(stage)
             return stage.collect
 
@@ -524,7 +525,7 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
             task.stages.append(stage)
             stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
             if isinstance(opened, Builtin):
-                stage.combine, stage.reads_values = opened.combiner(), opened.reads_values()
+                stage.combine, stage.reads_values = task.function_times.marked(opened.combiner(), node.uid), opened.reads_values()
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         return stage.collect if behind is None else stage.each

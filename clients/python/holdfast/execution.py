@@ -7,6 +7,7 @@ import logging
 import multiprocessing
 import os
 import signal
+import socket
 import threading
 import time
 import uuid
@@ -19,12 +20,15 @@ from ._proto import error_pb2 as errors
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from ._proto import simple_pb2 as simple
+from ._proto.probe_pb2 import Process
 from .attempt import Program
 from .bounded import await_output
 from .committed import CommittedSink
 from .delivery import Delivery
 from .errors import EXIT_INTERRUPTED, Details, ExecutionError, JobError, JobProgramError, StatusError, StoppedError, reason_name
+from .functiontimes import SAMPLE_EVERY, sample
 from .jobreport import DESCRIBE, JobReport
+from .loglines import LogLines
 from .nodes import Nodes
 from .onnodes import Sources
 from .readiness import Probe, Readiness
@@ -89,12 +93,14 @@ class Execution:
         self.hint: Callable[[str], str] = lambda uid: ""  # takes the operator that a new version lacks
         self.on_nodes = SourcePlan()
         self.committed: list[CommittedSink] = []
-        self._readiness = Readiness()
+        self._readiness, self._log_lines = Readiness(), LogLines()
+        self._submitted_release = ""
         self._process = os.environ.get("HOLDFAST_PROCESS_ID") or uuid.uuid4().hex
 
     def run(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None] = lambda _: None) -> None:
         """Returns when the job has FINISHED, and raises an ExecutionError where something else came of it. `accept` takes the
         specification as the cluster has it, before there is work."""
+        self._submitted_release = request.release
 
         def work() -> None:
             while self._run_generation(request, accept):  # these count for one, which the program has had
@@ -112,6 +118,8 @@ class Execution:
         probe, earlier = None, set(threading.enumerate())
         self._signals.install()
         _garbage.job_begins()
+        if self._program.forwards_logs:
+            self._log_lines.install()
         try:
             probe = Probe(self._readiness)
             work()
@@ -125,6 +133,7 @@ class Execution:
                 probe.close()
             if _garbage.job_ends():
                 _join_threads(earlier)
+            self._log_lines.remove()
             self._signals.remove()
 
     def _run_generation(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None]) -> bool:
@@ -250,8 +259,9 @@ class Execution:
             process_id=self._process, accepts_edges=True,
             task_slots=self._slots,
             release=self._release,
+            process=Process(host=socket.gethostname(), pid=os.getpid(), release=self._submitted_release),
         )
-        config, done = Config(hello, self._nodes, program or self._program, self._readiness), threading.Event()
+        config, done = Config(hello, self._nodes, program or self._program, self._readiness, self._log_lines), threading.Event()
         slots = [Slot(config) for _ in range(count)]
         threads = [_start(slot, done) for slot in slots]
         if reading := sources and Sources(self._nodes, sources, self.on_nodes.makers, done):
@@ -263,7 +273,8 @@ class Execution:
 
         report = JobReport(job_id, spec, self._nodes, lambda: any(slot.busy for slot in slots), suspended, self.note_ends)
         report.start()
-        while not (done.wait(POLL) or self._stops()):
+        while not (done.wait(SAMPLE_EVERY) or self._stops()):
+            sample(filter(None, (slot.function_times() for slot in slots)))
             for i, slot in enumerate(slots):
                 if slot.stuck():
                     log.error("user code has not returned although its attempt has ended: another slot takes its place")

@@ -18,6 +18,7 @@ from .descriptors import (
     ValueStateDescriptor,
 )
 from .errors import JobProgramError
+from .metrics import MetricGroup
 from .migration import Migrate
 from .operatorstate import BROADCAST, SPLIT_DISTRIBUTE, UNION, BroadcastState, OperatorListState
 from .state import AggregatingState, ListState, MapState, ReducingState, ValueState
@@ -30,6 +31,7 @@ class Owner(Protocol):
     subtask: tuple[int, int, int]
     """Its index, how many there are, and the attempt."""
     time: Time
+    metrics: MetricGroup
 
     def current_key(self) -> Any: ...
 
@@ -54,6 +56,10 @@ class RuntimeContext:
     def get_attempt_number(self) -> int:
         """A number that rises with each attempt; 0 while the job is planned."""
         return self._operator.subtask[2]
+
+    def get_metrics_group(self) -> MetricGroup:
+        """Returns the group for the function's own counters, gauges and histograms."""
+        return self._operator.metrics
 
     def get_current_key(self) -> Any:
         """The key of the current record."""

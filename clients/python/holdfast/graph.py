@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterable, Sequence
+from itertools import takewhile
 from typing import Any, Protocol
 
 from ._proto import job_pb2 as job
@@ -96,6 +97,7 @@ class Node:
             return task.made[self, tag]
         takers = [(node, given) for node, given in self.consumers if tag == (given.tag.tag_id if given.tag else "")]
         slot = task.totals.of(self.uid).output(tag)
+        task.samples.tap(slot).names.add(self.uid)
         outs = [_follow(task, node, given, behind, slot) for node, given in takers]
         copy = copied_all if behind is None else copied
         copies = [not task.reuses_objects and (node.uid, given.number) not in task.leaving for node, given in takers]
@@ -132,6 +134,12 @@ class Node:
         tags = dict.fromkeys(given.tag.tag_id for _, given in self.consumers if given.tag)
         return {tag: self.connect(task, behind, tag) for tag in tags}
 
+    def takes(self, task: Task, slot: int) -> None:
+        """Notes that the values which a slot of the totals counts are an input. A peek at a sink shows them."""
+        task.totals.of(self.uid).inputs.append(slot)
+        if self.function is None and not self.consumers:
+            task.samples.tap(slot).names.add(self.uid)
+
     def receive(self, task: Task, edges: Iterable[pb.EdgeId]) -> None:
         """Begins a chain whose records come from other subtasks."""
         for edge in edges:
@@ -139,7 +147,7 @@ class Node:
                 raise JobProgramError(f"this program has no input {edge.input} of operator {edge.operator_uid!r}")
             given = self.inputs[edge.input]
             slot = task.totals.slot()
-            task.totals.of(self.uid).inputs.append(slot)
+            self.takes(task, slot)
             take = _counted(task, slot, self.build(task, given, None), True)  # type: ignore[misc]
             selector, keys = (None, self.keys) if given.selector is arrived else (given.selector, None)
             task.heads[edge.id] = Head(given.node.uid, crossing(given), selector, take, keys)
@@ -241,15 +249,20 @@ def crossing(given: Input) -> Crossing:
 
 
 def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:
-    """Returns what counts values in a slot of the totals and passes them on."""
-    totals = task.totals
+    """Returns what counts values in a slot of the totals, samples them for a peek, and passes them on."""
+    totals, tap = task.totals, task.samples.tap(slot)
 
     def batch(values: list[Any], records: Sequence[int]) -> None:
         totals.ahead(slot, records)
+        if tap.is_open:
+            for value, record in takewhile(lambda _: tap.is_open, zip(values, records)):
+                tap.add(value, task.time_of(record))
         out(values, records)
 
     def one(value: Any) -> None:
         totals.counts[slot] += 1
+        if tap.is_open:
+            tap.add(value, task.timestamp())
         out(value)
 
     return batch if in_batches else one
@@ -265,7 +278,7 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
             return stage.each
         task.stages.append(stage)
         return stage.collect
-    task.totals.of(node.uid).inputs.append(slot)
+    node.takes(task, slot)
     if len(node.inputs) > 1:
         return _join(task, node, given, behind)
     return node.build(task, given, behind)  # type: ignore[misc]

@@ -11,6 +11,7 @@ from .descriptors import StateDescriptor
 from .errors import JobProgramError, StateError
 from .functions import RuntimeContext
 from .keys import Keys, map_keys
+from .metrics import MetricGroup, Registry
 from .migration import Migrations
 from .operatorstate import BROADCAST, BroadcastState, OperatorListState
 from .timekeeper import OperatorTime, Timers
@@ -41,6 +42,7 @@ class Operator:
         self.tables: list[Table] = []
         self.kept: dict[str, Any] = {}  # the keyed states, by their names
         self.time: Any = OperatorTime(self, task) if task else NoTime()
+        self.metrics = MetricGroup(task.metrics if task else Registry(), uid)
 
     def open(self, function: Any) -> None:
         if hasattr(function, "open"):

@@ -42,6 +42,7 @@ class Stream:
     def __init__(self, address: str, channel: grpc.Channel, hello: pb.Hello, beat: Callable[[Stream], int]) -> None:
         self.address, self.channel, self.ended, self._send_beat = address, channel, threading.Event(), beat
         self.heard, self.timeout, self.interval = time.monotonic(), SESSION_TIMEOUT, 0.0
+        self.takes_reports = False
         self.leaves_for = ""  # the node to go to, once there is a connection to it
         self._outgoing: SimpleQueue[bytes | None] = SimpleQueue()
         self.send(pb.OperatorMessage(hello=hello))
@@ -133,6 +134,8 @@ class Session:
         self.hello, self.nodes, self.sources, self.notify, self.log = hello, nodes, sources, notify, log
         self.held, self._lock = Held(), threading.Lock()
         self.progress: Callable[[], pb.SourceProgress | None] = lambda: None  # of the attempt of the slot
+        self.report: Callable[[pb.Heartbeat], None] = lambda _: None  # adds metrics, times, samples and log lines
+        self.peek: Callable[[Stream, pb.Peek], None] = lambda *_: None
         self.in_hand: pb.RecordPlace | None = None  # the record that the attempt takes next, if the host wants to know
         self._beats, self._beating = 0, threading.Lock()  # or an older record could be the last one that is told
         self.stream: Stream | None = None
@@ -156,6 +159,8 @@ class Session:
         with self._beating:
             self._beats += 1
             beat = pb.Heartbeat(sequence=self._beats, source=self.progress(), in_hand=self.in_hand)
+            if stream.takes_reports:
+                self.report(beat)
             stream.send(pb.OperatorMessage(heartbeat=beat))
             return self._beats
 
@@ -273,6 +278,9 @@ class Session:
         elif kind == "discover_splits":
             threading.Thread(target=self._discover, args=(stream, body), name="holdfast-discovery", daemon=True).start()
             return False
+        elif kind == "peek":
+            self.peek(stream, body)
+            return False
         elif kind == "go_away" and body.may_stay:
             threading.Thread(target=self._move, args=(stream, body.address), name="holdfast-move", daemon=True).start()
             return False
@@ -311,7 +319,7 @@ class Session:
 
     def _welcome(self, stream: Stream, welcome: pb.Welcome) -> None:
         self.nodes.add(list(welcome.addresses))
-        stream.heard = time.monotonic()
+        stream.heard, stream.takes_reports = time.monotonic(), welcome.takes_reports
         stream.timeout = welcome.session_timeout_ms / 1000 or SESSION_TIMEOUT
         stream.interval = welcome.heartbeat_interval_ms / 1000 or 3.0
         self._say(f"connected to {stream.address}, node {welcome.node_id}")

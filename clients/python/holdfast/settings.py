@@ -102,6 +102,7 @@ class Settings:
         self.strict_time: bool = get("pipeline.strict-time", False) or get("pipeline.flink-semantics", False)
         self._max_idle_lag: int = get("pipeline.max-idle-lag", 0)
         self.reuses_objects: bool = get("pipeline.object-reuse", False)
+        self.forwards_logs: bool = get("pipeline.forward-logs", True)
         self.copy_bytes: int = get("state.working-copy.size", 128 << 20)
         self.flush_delay: float = get("state.flush.max-delay", 1000) / 1000
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import threading
+import time
 import uuid
 from typing import Any
 
@@ -12,8 +13,11 @@ from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
 from .attempt import Attempt, Program
 from .failures import failed
+from .functiontimes import FunctionTimes
+from .loglines import LogLines
 from .nodes import Nodes
 from .readiness import Readiness
+from .samples import drained
 from .session import Inbox, Session, Stream
 
 LIMITS = cluster.Limits(
@@ -22,6 +26,7 @@ LIMITS = cluster.Limits(
 )
 
 STUCK_AFTER = 10.0  # s that user code may take after its attempt has ended
+PEEK_EVERY = 0.1  # s until samples leave while somebody waits for them
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,6 +37,7 @@ class Config:
     nodes: Nodes
     program: Program
     readiness: Readiness
+    log_lines: LogLines = dataclasses.field(default_factory=LogLines)
 
 
 class Slot:
@@ -52,8 +58,8 @@ class Slot:
         self.busy = self.divides = False  # it has an attempt; lists and maps may be large
         self.looks_at_sizes = False  # an attempt found a value that is too large, and not its record
         self._attempt: Attempt | None = None
-        self.session.progress = self._progress
-        self._readiness = config.readiness
+        self.session.progress, self.session.report, self.session.peek = self._progress, self._report, self._peek
+        self._readiness, self._log_lines = config.readiness, config.log_lines
 
     def stop(self) -> None:
         """Ends the slot after the current record. Any thread may call it."""
@@ -98,6 +104,38 @@ class Slot:
     def _progress(self) -> pb.SourceProgress | None:
         attempt = self._attempt
         return None if attempt is None else attempt.progress()
+
+    def function_times(self) -> FunctionTimes | None:
+        """Returns the times of the current attempt. Any thread may call it."""
+        attempt = self._attempt
+        return None if attempt is None else attempt.task.function_times
+
+    def _report(self, beat: pb.Heartbeat) -> None:
+        """Adds to a heartbeat what section 18 describes."""
+        beat.log_lines.extend(self._log_lines.take())
+        attempt = self._attempt
+        if attempt is not None and attempt.id == beat.source.attempt:
+            beat.samples.extend(drained(attempt.task.samples.pending))
+            beat.source.functions.extend(attempt.task.function_times.shares)
+            beat.source.metrics.extend(attempt.task.metrics.proto())
+            beat.source.metrics_truncated = attempt.task.metrics.truncated
+
+    def _peek(self, stream: Stream, ask: pb.Peek) -> None:
+        """Opens the taps of an operator, and sends their samples without waiting for the next regular heartbeat (18.4)."""
+        attempt, until = self._attempt, time.monotonic() + ask.wait_ms / 1000
+        if attempt is not None:
+            attempt.task.samples.peek(ask)
+            threading.Thread(target=self._send_samples, args=(stream, attempt, until), name="holdfast-peek", daemon=True).start()
+
+    def _send_samples(self, stream: Stream, attempt: Attempt, until: float) -> None:
+        while attempt is self._attempt and time.monotonic() < until and not stream.ended.wait(PEEK_EVERY):
+            if attempt.task.samples.pending:
+                self.send_reports(stream)
+
+    def send_reports(self, stream: Stream) -> None:
+        """Sends the samples and log lines at once."""
+        if stream.takes_reports:
+            self.session.beat(stream)
 
     def handle(self, stream: Stream | None, kind: str, body: Any) -> None:
         """Takes what is no matter of an attempt."""

@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack
 from functools import partial
 from itertools import chain, compress
 from operator import length_hint
@@ -18,9 +19,12 @@ from .errors import USER_CODE, Failure, HoldfastError, StateError, TooLargeError
 from .failures import Failed, Moved, Tolerance, message, text
 from .fromnodes import Records, Rows
 from .functions import collected, instance
+from .functiontimes import FunctionTimes
+from .metrics import Registry
 from .operators import Operator
 from .origins import NOWHERE, REVISED, Came, Origins, Place
 from .placement import placement
+from .samples import Samples
 from .schemas import NO_VALUE, WithGaps
 from .sinks import Output, Published
 from .stages import PIECE, Columns, Each, Stage, nothing
@@ -82,6 +86,8 @@ class Task:
         self.failed: dict[int, Failed] = {}  # records of the batch that the tolerance takes, once those before them are done
         self.retries = False  # some policy tries units again
         self.totals, self.units = Totals(), Units(self)
+        self.metrics, self.samples, self.function_times = Registry(), Samples(self.timestamp), FunctionTimes()
+        self._collect = self.function_times.marked(self._deserialize_and_pass, assign.operator_uid)
         self.ended = {(record.topic, record.partition, record.offset) for record in assign.failed_records}
         self.deserialize: Callable[[list[Any]], list[Any]] = list
         self.makes_new_values = False  # the deserializer is known to return no object twice
@@ -177,7 +183,7 @@ class Task:
         gains = any(stage.whole or stage.certain or stage.combine for stage in self.stages)
         return self.copy.has_all_keys() and self._takes_pieces() and not gains
 
-    def _collect(self, records: list[Any], indexes: Sequence[int]) -> None:
+    def _deserialize_and_pass(self, records: list[Any], indexes: Sequence[int]) -> None:
         self._gaps = False
         values, _, indexes = self.for_all(self._deserialize_all, self._deserialize_one, records, indexes, self.uid)
         if self._gaps:
@@ -361,6 +367,7 @@ class Task:
             tally.skipped += 1
         else:
             tally.dead_lettered += 1
+        self.samples.failed(tally.uid, record, why.error)
         if "failed" not in tally.notices:
             tally.notice("failed", message(record, why), logged=True)
 
@@ -487,11 +494,13 @@ class Task:
     def close(self) -> None:
         for letters in self.tolerance.letters if self.tolerance is not None else ():
             letters.close()
-        for _, function in self.functions:
-            if hasattr(function, "close"):
-                function.close()
-        if self._loop is not None:
-            self._loop.close()
+        functions, self.functions = self.functions, []
+        with ExitStack() as closing:  # one that fails does not keep the others open
+            if self._loop is not None:
+                closing.callback(self._loop.close)
+            for _, function in reversed(functions):
+                if hasattr(function, "close"):
+                    closing.callback(function.close)
 
     def waiting(self, call: Callable[..., Any], single: bool) -> Callable[..., Any]:
         """A coroutine function as one that waits for its result, or for all that it yields."""

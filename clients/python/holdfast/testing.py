@@ -13,6 +13,7 @@ passes when the test says so."""
 from __future__ import annotations
 
 import inspect
+from collections import defaultdict
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any, NamedTuple
@@ -273,8 +274,9 @@ class StreamTest:
             self._deploy(build)
         self._node.keep(task.copy)
         self._before += task.totals.proto()
+        key_types = seen_key_types(operator for operator, _ in task.functions)
         task.close()
-        self._begin(contents, seen_key_types(operator for operator, _ in task.functions))
+        self._begin(contents, key_types)
         self._task.copy.arrivals = task.copy.arrivals  # the clock of a test may stand still
 
     # What is to be seen
@@ -327,6 +329,21 @@ class StreamTest:
         late_emitted, skipped, dead_lettered and revised. The uid of a source is the name of its parameter."""
         found = self._totals(uid)
         return {name: sum(getattr(totals, name) for totals in found) for name in COUNTS}
+
+    def metrics(self) -> dict[str, float]:
+        """Returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram
+        appears as NAME.count and NAME.sum. Metrics of the same name in several functions are added up."""
+        self._finish_loading()
+        self._task.metrics.read_gauges(every=0)
+        values: defaultdict[str, float] = defaultdict(int)
+        for metric in self._task.metrics.proto():
+            name = f"{metric.group}.{metric.name}" if metric.group else metric.name
+            if metric.HasField("histogram"):
+                values[f"{name}.count"] += sum(metric.histogram.counts)
+                values[f"{name}.sum"] += metric.histogram.sum
+            else:
+                values[name] += metric.counter or metric.gauge
+        return dict(values)
 
     def notices(self, uid: str) -> dict[str, str]:
         """Returns the notices that `holdfast describe` would show for an operator, by kind, such as late, failed or revised."""

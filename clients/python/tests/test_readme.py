@@ -126,3 +126,11 @@ def test_example_of_orders():
     test = StreamTest(lambda orders: orders.key_by(lambda order: order.customer).flat_map(example["add_up"]))
     test.send(*[env._nodes[0].deserializer.deserialize(b'{"customer": "anna", "cents": 250}')] * 2)
     assert hf.JsonSerializationSchema()(test.output()[-1]) == b'{"customer":"anna","orders":2,"cents":500}'
+
+
+def test_example_of_metrics():
+    (part,) = re.findall(r"```python\n(.*?)```", (CLIENT / "../../docs/observing.md").read_text(), re.DOTALL)
+    exec(part, defined := dict(vars(hf)))
+    test = StreamTest(lambda amounts: amounts.map(defined["Score"]()))
+    test.send(3, 4)
+    assert test.metrics() == {"orders": 2, "amount.count": 2, "amount.sum": 7, "newest": 4}

@@ -1,0 +1,70 @@
+"""The time of each operator of a chain, measured by sampling the stack of its thread (docs/protocol.md, 18.3)."""
+
+from __future__ import annotations
+
+import gc
+import sys
+import threading
+import time
+from collections.abc import Iterable
+from types import CodeType, FrameType, FunctionType, MethodType
+from typing import Any
+
+from ._proto import probe_pb2 as probe
+
+SAMPLE_EVERY = 0.037  # s; a prime number of ms does not keep step with timers of user code
+WINDOW = 2.0  # s over which a share is computed
+
+_sampling = threading.Lock()
+
+
+class FunctionTimes:
+    """The times of one attempt. It is made in the processing thread, and sampled by another one."""
+
+    def __init__(self) -> None:
+        self.thread = threading.get_ident()
+        self._owners: dict[int, tuple[CodeType, str]] = {}  # by the id of the code, since copies of code are equal
+        self._spent: dict[str, float] = {}
+        self._since = self._sampled = time.monotonic()
+        self.shares: list[probe.FunctionTime] = []  # of the last window
+
+    def marked(self, function: Any, uid: str) -> Any:
+        """Returns a copy of a function whose time counts for an operator. The copy has a code object of its own, which identifies
+        its frames, so a call costs nothing more. Other callables are returned unchanged, and count for their caller."""
+        if isinstance(function, MethodType):
+            return MethodType(self.marked(function.__func__, uid), function.__self__)
+        if not isinstance(function, FunctionType):
+            return function
+        code = function.__code__.replace()
+        self._owners[id(code)] = code, uid
+        copy = FunctionType(code, function.__globals__, function.__name__, function.__defaults__, function.__closure__)
+        copy.__kwdefaults__ = function.__kwdefaults__
+        return copy
+
+    def take(self, frame: FrameType | None, now: float) -> None:
+        """Charges the time since the last sample to the innermost operator on a stack."""
+        while frame is not None and id(frame.f_code) not in self._owners:
+            frame = frame.f_back
+        if frame is not None:
+            _, uid = self._owners[id(frame.f_code)]
+            self._spent[uid] = self._spent.get(uid, 0) + max(now - self._sampled, 0)
+        self._sampled = now
+        if (window := now - self._since) >= WINDOW:
+            spent = {uid: self._spent.get(uid, 0) for _, uid in self._owners.copy().values()}
+            self.shares = [probe.FunctionTime(operator_uid=uid, ms_per_second=int(1000 * s / window)) for uid, s in spent.items()]
+            self._spent, self._since = {}, now
+
+
+def sample(attempts: Iterable[FunctionTimes]) -> None:
+    """Takes one sample of each attempt."""
+    with _sampling:
+        collects = gc.isenabled()
+        gc.disable()  # before Python 3.12 a collection can start, and run finalizers, while another thread's frame is read
+        try:
+            frames, now = sys._current_frames(), time.monotonic()
+            del frames[threading.get_ident()]  # or this frame would refer to itself, and keep the others alive
+            for times in attempts:
+                times.take(frames.get(times.thread), now)
+        finally:
+            if collects:
+                gc.enable()
