@@ -11,6 +11,7 @@ public final class DataStreamSink<T> {
     DataStreamSink(Node step, Node first) {
         this.step = step;
         this.first = first;
+        first.partOf(step, false);
     }
 
     /** Sets the uid under which a new version of the job finds the sink's unpublished output. */

@@ -21,6 +21,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         super(env, List.of(new Node.Edge(node, null, Node.Routing.FORWARD)), TypeInformation.ofType(Object.class));
         this.node = node;
         this.named = named;
+        node.partOf(named, !node.step.getFunction().getAssignsTimestamps());
     }
 
     /**

@@ -80,6 +80,14 @@ public final class StreamTest implements AutoCloseable {
         return List.copyOf(runner().failures);
     }
 
+    /**
+     * Returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram appears as
+     * NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
+     */
+    public Map<String, Double> metrics() throws Exception {
+        return runner().metrics();
+    }
+
     /** Moves the clock, which begins at 0, for timers, windows and times to live. */
     public void advance(Duration time) throws Exception {
         runner().advance(Long.MIN_VALUE, Long.MIN_VALUE, runner().clock() + time.toMillis());

@@ -16,7 +16,7 @@ class PagesTest {
     private static final String PRELUDE = """
             import io.holdfast.*; import io.holdfast.functions.*; import io.holdfast.state.*; import io.holdfast.time.*;
             import java.sql.SQLException; import java.time.Duration; import java.util.List; import java.util.concurrent.*;
-            import io.holdfast.connectors.*; import io.holdfast.kafka.*; import io.holdfast.types.*;
+            import io.holdfast.connectors.*; import io.holdfast.kafka.*; import io.holdfast.types.*; import io.holdfast.metrics.*;
             import static org.junit.jupiter.api.Assertions.assertEquals;
             record User(long id, String name) {}
             record Total() {}
@@ -36,7 +36,7 @@ class PagesTest {
     void examplesCompile(@TempDir Path dir) throws Exception {
         StringBuilder source = new StringBuilder(PRELUDE);
         for (String page : List.of("state.md", "time.md", "failed-records.md", "files.md", "formats.md", "postgres.md",
-                "own-connectors.md", "testing-jobs.md")) {
+                "own-connectors.md", "observing.md", "testing-jobs.md")) {
             List<String> examples = EXAMPLE.matcher(Files.readString(Path.of("../../docs", page))).results().map(m -> m.group(1)).toList();
             assertFalse(examples.isEmpty(), page + " has no Java example");
             examples.forEach(source::append);

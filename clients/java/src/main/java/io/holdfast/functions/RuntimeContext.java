@@ -1,6 +1,9 @@
 package io.holdfast.functions;
 
+import io.holdfast.metrics.MetricGroup;
 import io.holdfast.state.*;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Tells a function where it runs, and gives it keyed state. State belongs to the key of the current value. */
 public interface RuntimeContext {
@@ -28,6 +31,16 @@ public interface RuntimeContext {
     /** Returns this context, since Flink 2 asks for the subtask through this method. */
     default RuntimeContext getTaskInfo() {
         return this;
+    }
+
+    /** Returns the group for the function's own counters, gauges and histograms. */
+    default MetricGroup getMetricGroup() {
+        throw new UnsupportedOperationException("this context belongs to no job");
+    }
+
+    /** Returns a logger whose lines from INFO up also appear in the console and in {@code holdfast logs --cluster}. */
+    default Logger getLogger(Class<?> owner) {
+        return LoggerFactory.getLogger(owner);
     }
 
     /** What {@code env.getConfig()} returns. */

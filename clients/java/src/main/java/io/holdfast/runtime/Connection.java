@@ -52,6 +52,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     private final ClientCall<RunRequest, RunResponse> call;
     private final CompletableFuture<End> end = new CompletableFuture<>();
     private final Map<Integer, Instance> instances = new HashMap<>();
+    private final Reporter reporter;
     private boolean abandoned;
     private volatile long deadline;
     private volatile long timeoutMs = 10_000;
@@ -60,6 +61,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         this.session = session;
         this.channel = channel;
         this.address = address;
+        reporter = new Reporter(session);
         call = channel.newCall(RUN, CallOptions.DEFAULT);
         synchronized (this) {
             call.start(this, headers);
@@ -101,6 +103,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         end.complete(null);
         deliverFor("");
         abandoned = true;
+        reporter.close();
         call.cancel("the program has closed the stream", null);
         for (Instance instance : instances.values()) {
             instance.task.abandoned = true;
@@ -144,6 +147,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 deliverFor(message.getHeartbeat().getWorkingFor());
                 send(RunRequest.newBuilder().setHeartbeat(Heartbeat.getDefaultInstance()));
             }
+            case REPORT_WANTED -> reporter.report(report -> send(RunRequest.newBuilder().setReport(report)));
             case LOG -> Session.log(message.getLog());
             case END -> end.complete(message.getEnd());
             default -> { } // of a later release
@@ -171,7 +175,9 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                     .findAny();
             ExecutorService thread = sibling.map(Instance::thread).orElseGet(() -> newThread(c.getOpen()));
             References references = sibling.map(i -> i.task.references).orElseGet(References::new);
-            instances.put(c.getInstance(), new Instance(newTask(c, references), thread));
+            Task task = newTask(c, references);
+            instances.put(c.getInstance(), new Instance(task, thread));
+            reporter.probes.put(c.getInstance(), task.probe);
         } else if (c.getKind() == CallKind.CALL_KIND_SPLITS) { // it belongs to no instance
             session.threads("holdfast-splits").newThread(() -> handle(newTask(c, new References()), c)).start();
             return;
@@ -216,7 +222,9 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                     .setStack(cut(stack.toString())).setUnreadable(e instanceof Rows.MismatchException)
                     .setMessage(cut(Objects.requireNonNullElse(e.getMessage(), e.toString()))))));
         }
+        task.probe.enter(Probe.IDLE);
         if (c.getKind() == CallKind.CALL_KIND_CLOSE) {
+            reporter.probes.remove(c.getInstance());
             synchronized (this) {
                 instances.remove(c.getInstance());
             }

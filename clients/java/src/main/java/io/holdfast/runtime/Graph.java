@@ -4,6 +4,7 @@ import io.holdfast.functions.*;
 import io.holdfast.functions.ExecutionConfig;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.simple.v1.Input;
+import io.holdfast.simple.v1.Log;
 import io.holdfast.simple.v1.ProgramSource;
 import io.holdfast.simple.v1.Step;
 import io.holdfast.types.TypeInformation;
@@ -12,6 +13,8 @@ import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.function.Supplier;
 
 /** The nodes of a program, and the steps of a plan that it makes of them. */
@@ -22,6 +25,8 @@ public final class Graph {
     /** The parallelism that the program has given the job, or else 1. */
     public int parallelism = 1;
     final ExecutionConfig config;
+    /** The lines that functions have logged, until a report takes them. */
+    final BlockingQueue<Log> logLines = new ArrayBlockingQueue<>(100);
     /** Null until the graph is compiled. */
     Modes modes;
     private final List<Node> nodes = new ArrayList<>();
@@ -148,6 +153,7 @@ public final class Graph {
         node.step.setParallelism(node.parallelism());
         heads.add(node);
         if (node.fold != null) {
+            node.fold.partOf(node, false);
             node.step.setWindow(node.step.getWindow().toBuilder().setFold(node.fold.index));
         }
         for (int i = 0; i < node.arguments.size(); i++) {

@@ -1,6 +1,7 @@
 package io.holdfast.runtime;
 
 import io.holdfast.functions.*;
+import io.holdfast.metrics.MetricGroup;
 import io.holdfast.simple.v1.Answer;
 import io.holdfast.simple.v1.Call;
 import io.holdfast.state.*;
@@ -9,19 +10,23 @@ import java.io.IOException;
 import java.lang.reflect.Field;
 import java.util.*;
 import java.util.function.IntFunction;
+import org.slf4j.Logger;
 
 /** The keyed states of a task. They hold the values of the keys of one call, and nothing between calls. */
 final class KeyedStates implements RuntimeContext {
     private final Task task;
     private final boolean keyed;
+    /** The index in the task of the function whose context this is. */
+    private final int function;
     private final Map<StateDescriptor<?>, KeyedState> known = new java.util.WeakHashMap<>();
     private final Map<Integer, KeyedState> states = new TreeMap<>();
 
     KeyedStates(Task task) {
-        this(task, task.node.keyType() != null);
+        this(task, task.node.keyType() != null, 0);
     }
 
-    KeyedStates(Task task, boolean keyed) {
+    KeyedStates(Task task, boolean keyed, int function) {
+        this.function = function;
         this.task = task;
         this.keyed = keyed;
     }
@@ -63,6 +68,16 @@ final class KeyedStates implements RuntimeContext {
             state.begin(task.batch.call);
             return state;
         }));
+    }
+
+    @Override
+    public MetricGroup getMetricGroup() {
+        return task.probe.metrics(function).root;
+    }
+
+    @Override
+    public Logger getLogger(Class<?> owner) {
+        return new ForwardingLogger(owner.getName(), task.node.graph.logLines);
     }
 
     @Override

@@ -86,6 +86,21 @@ public final class LocalRunner {
                 && (in.getArgument() == 1 && steps.get(i).getJoin().getKind() == JoinKind.JOIN_KIND_TABLE || feedsTable(i))));
     }
 
+    /** Returns the metrics of all functions, as {@code StreamTest.metrics} describes them. */
+    public Map<String, Double> metrics() {
+        Map<String, Double> values = new TreeMap<>();
+        functions.stream().flatMap(f -> f.task.probe.report(0).stream()).flatMap(f -> f.getMetricsList().stream()).forEach(metric -> {
+            String name = (metric.getGroup().isEmpty() ? "" : metric.getGroup() + ".") + metric.getName();
+            if (metric.hasHistogram()) {
+                metric.getHistogram().getCountsList().forEach(n -> values.merge(name + ".count", n.doubleValue(), Double::sum));
+                values.merge(name + ".sum", metric.getHistogram().getSum(), Double::sum);
+            } else {
+                values.merge(name, metric.getCounter() + metric.getGauge(), Double::sum);
+            }
+        });
+        return values;
+    }
+
     public long clock() {
         return clock;
     }

@@ -79,6 +79,11 @@ public final class Node {
     int consumers;
     /** The type of the keys of a function for the job of another program, which has no edges. */
     TypeInformation<?> attachedKeys;
+    /** The node that has the uid and the name of the operator to which this one belongs. */
+    private Node owner = this;
+    /** Its output is what that operator emits. */
+    private boolean emits = true;
+    private final String callSite = Program.callSite();
 
     public Node(List<Argument> arguments) {
         this.arguments = arguments;
@@ -91,6 +96,33 @@ public final class Node {
         logic = logicOfArguments;
         step.setFunction(io.holdfast.simple.v1.Function.getDefaultInstance());
         return this;
+    }
+
+    /** Notes that this node is part of another one's operator, and whether its output is what that operator emits. */
+    public void partOf(Node operator, boolean emitsForIt) {
+        if (operator != this) {
+            owner = operator;
+            emits = emitsForIt;
+        }
+    }
+
+    /** Returns the name for people: the operator's uid, its name, the class of its function, or where the program has added it. */
+    String label() {
+        String given = owner.step.getUid().isEmpty() ? owner.step.getName() : owner.step.getUid();
+        Class<?> type = function.getClass();
+        boolean hasName = !type.isSynthetic() && !type.isAnonymousClass() && !type.getName().startsWith("io.holdfast.");
+        return !given.isEmpty() ? given : hasName ? type.getSimpleName() : original.callSite;
+    }
+
+    /** Returns the names under which a peek shows this function's output: its label, and the uids of the steps that it stands for. */
+    Set<String> peekNames() {
+        Set<String> names = new HashSet<>(emits ? Set.of(label()) : Set.of());
+        for (Node node : emits ? List.of(this, owner) : List.of(this)) {
+            if (node.head == node) {
+                names.add(node.step.getUid().isEmpty() ? "step-" + node.index : node.step.getUid());
+            }
+        }
+        return names;
     }
 
     /** Adds to what the plan says of its function. */

@@ -4,6 +4,7 @@ import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.net.InetAddress;
 import java.net.URISyntaxException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,22 @@ public final class Program {
     public static final String VERSION = "0.2.0";
 
     private Program() {}
+
+    /** Returns the name of the machine, or "" if it is unknown. Linux tells it without a look-up in the DNS, which can take long. */
+    static String host() {
+        try {
+            Path file = Path.of("/proc/sys/kernel/hostname");
+            return Files.isReadable(file) ? String.join("", Files.readAllLines(file)) : InetAddress.getLocalHost().getHostName();
+        } catch (IOException e) {
+            return "";
+        }
+    }
+
+    /** Returns the file and line of the program's code that is calling the client. */
+    static String callSite() {
+        return StackWalker.getInstance().walk(frames -> frames.filter(frame -> !frame.getClassName().matches("(io\\.holdfast|java)\\..*"))
+                .findFirst().map(frame -> frame.getFileName() + ":" + frame.getLineNumber()).orElse("function"));
+    }
 
     /** Returns the class that has called the client. */
     private static Class<?> caller() {

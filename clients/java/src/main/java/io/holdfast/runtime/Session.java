@@ -41,6 +41,7 @@ public final class Session {
     /** Completes the plan by the graph and the environment, and runs it. */
     public End run(Plan.Builder plan) throws Exception {
         plan.addAllSteps(graph.compile()).setClient("holdfast-java " + Program.VERSION).setRelease(Program.release());
+        plan.setHost(Program.host()).setPid((int) ProcessHandle.current().pid()).setReports(true);
         environment.forEach((name, value) -> {
             if (name.startsWith("HOLDFAST_") && !name.equals("HOLDFAST_TOKEN") && !name.startsWith("HOLDFAST_SECRET_")) {
                 plan.putEnvironment(name, value);

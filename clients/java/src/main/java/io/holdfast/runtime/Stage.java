@@ -4,6 +4,7 @@ import io.holdfast.functions.*;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.time.SerializableTimestampAssigner;
 import java.util.Objects;
+import java.util.Set;
 
 /** The copy of one function within a task, and what it puts out to. */
 public final class Stage<O> implements Collector<O> {
@@ -23,11 +24,18 @@ public final class Stage<O> implements Collector<O> {
     private final Node.Logic<Object, Object, O> second;
     private final Target[] targets;
     private final ProcessContext context;
+    private final Probe probe;
+    /** Its index among the functions of the task. */
+    private final int index;
+    private final Set<String> peekNames;
 
     @SuppressWarnings("unchecked")
     Stage(Task task, Node node) throws Exception {
         this.task = task;
         this.node = node;
+        probe = task.probe;
+        index = probe.add(node);
+        peekNames = node.peekNames();
         function = Copies.of(node.function);
         first = (Node.Logic<Object, Object, O>) node.logic.get(0);
         second = (Node.Logic<Object, Object, O>) node.logic.get(node.logic.size() - 1);
@@ -52,7 +60,7 @@ public final class Stage<O> implements Collector<O> {
                 target.next.open();
             }
         }
-        RuntimeContext runtime = node == task.node ? task.keyedStates : new KeyedStates(task, false);
+        RuntimeContext runtime = node == task.node ? task.keyedStates : new KeyedStates(task, false, index);
         if (function instanceof AbstractRichFunction rich) {
             rich.setRuntimeContext(runtime);
         }
@@ -82,13 +90,16 @@ public final class Stage<O> implements Collector<O> {
     }
 
     void output(String tag, Object value) {
+        sample(value);
         try {
             for (Target target : targets) {
                 if (!Objects.equals(tag, target.tag)) {
                     continue;
                 }
                 if (target.next != null) {
+                    probe.enter(target.next.index);
                     target.next.process(0, target.copies ? Values.copy(value) : value);
+                    probe.enter(index);
                 } else {
                     target.port.add(value);
                 }
@@ -97,6 +108,13 @@ public final class Stage<O> implements Collector<O> {
             throw e;
         } catch (Exception e) {
             throw new Passed(e);
+        }
+    }
+
+    /** Shows a value to whoever peeks at this function. */
+    void sample(Object value) {
+        if (probe.peeks != null) {
+            probe.sample(peekNames, value, task.batch.index);
         }
     }
 

@@ -30,6 +30,7 @@ final class Task {
     final io.holdfast.simple.v1.Function declared;
     final List<Port> ports = new ArrayList<>();
     final List<Stage<Object>> stages = new ArrayList<>();
+    final Probe probe = new Probe();
     final KeyedStates keyedStates;
     final OperatorStates operatorStates;
     final References references;
@@ -112,6 +113,7 @@ final class Task {
     void handle(Call call) throws Exception {
         take(Answer.newBuilder()); // what a call that failed has left
         batch = new Batch(call);
+        probe.begin(call);
         references.enter(call.getRound());
         keyedStates.begin(call);
         Answer.Builder last = Answer.newBuilder(); // the fields that only the last part of an answer has
@@ -124,7 +126,7 @@ final class Task {
             case CALL_KIND_CLOSE -> close();
             default -> throw new IllegalStateException("the node made a call that this client does not know: " + call.getKindValue());
         }
-        answers.accept(take(last).build());
+        answers.accept(take(last).addAllSamples(probe.samples()).build());
     }
 
     private void open() throws Exception {
@@ -146,17 +148,22 @@ final class Task {
         Stage<Object> first = stages.get(0);
         TypeInformation<?> type = types[call.getArgument()];
         boolean records = call.getKind() == CallKind.CALL_KIND_RECORDS;
+        boolean sink = declared.getSink();
         for (int row = 0, count = batch.records.getCount(); row < count && !abandoned; row++) {
             batch.moveTo(row);
             if (records) {
-                first.process(call.getArgument(), batch.value(type));
+                Object value = batch.value(type);
+                if (sink) {
+                    first.sample(value);
+                }
+                first.process(call.getArgument(), value);
             } else {
                 first.onTimer();
             }
         }
         keyedStates.end();
-        if (declared.getSink() && first.function instanceof Flushable sink) {
-            sink.flush();
+        if (sink && first.function instanceof Flushable buffered) {
+            buffered.flush();
         }
     }
 
