@@ -9,16 +9,21 @@ import { dial } from "./dial.js"
 import type { Access } from "./environment.js"
 import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunResponse } from "./generated/simple.js"
 import { type GrpcStream, openStream } from "./grpc.js"
+import { startSampler, type Times } from "./probe.js"
 
 /** Streams are numbered, so that a late answer to a call of one never reaches the next. */
 export type ToProgram =
   | { call: Uint8Array; stream: number }
   | { log: Omit<Log, "timeMs"> }
+  | { reportWanted: true; stream: number }
   | { broken: true }
   | { end: End }
   | Delivery
 export type ToConnection =
-  { answer: Uint8Array; stream: number; reads?: boolean } | { delivered: Uint8Array; delivery: number } | { stop: true }
+  | { answer: Uint8Array; stream: number; reads?: boolean }
+  | { delivered: Uint8Array; delivery: number }
+  | { sample: Times }
+  | { stop: true }
 /** Where the program's thread waits for the reply to a read. `count` counts the replies, and is -1 once this thread has ended. */
 export type Replies = { port: MessagePort; count: Int32Array }
 
@@ -26,6 +31,7 @@ const { plan, access, replies } = workerData as { plan: Plan; access: Access; re
 const { HOLDFAST_READY_FILE: readyFile, HOLDFAST_READY_ADDRESS: readyAddress } = plan.environment
 const program = parentPort as MessagePort
 const tell = (message: ToProgram) => program.postMessage(message)
+const sample = startSampler()
 const deliveries = new Deliveries(plan.steps, tell)
 const encode = (request: DeepPartial<RunRequest>) => RunRequest.encode(RunRequest.fromPartial(request)).finish()
 
@@ -89,9 +95,10 @@ async function converse(address: string, stream: number): Promise<never> {
         program.postMessage({ call: message, stream } satisfies ToProgram, [message.buffer as ArrayBuffer])
         continue
       }
-      const { heartbeat, log, end, found } = RunResponse.decode(message)
+      const { heartbeat, log, end, found, reportWanted } = RunResponse.decode(message)
       if (found) reply(found)
       if (log) tell({ log })
+      if (reportWanted) tell({ reportWanted: true, stream })
       if (end) finish(end)
       if (!heartbeat) continue
       write(encode({ heartbeat: {} }))
@@ -124,6 +131,7 @@ program.on("message", (message: ToConnection) => {
     return message.stream === streams && send ? send(message.answer) : message.reads && reply()
   }
   if ("delivered" in message) return deliveries.answer(message.delivery, message.delivered)
+  if ("sample" in message) return sample(message.sample)
   stopping = true
   return send ? send(encode({ stop: {} })) : finish(STOPPED)
 })

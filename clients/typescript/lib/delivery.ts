@@ -16,7 +16,7 @@ export class Deliveries {
 
   constructor(
     private readonly steps: Step[],
-    private readonly tell: (message: Delivery | { log: Log }) => void,
+    private readonly tell: (message: Delivery | { log: Omit<Log, "timeMs"> }) => void,
   ) {}
 
   /** Opens the streams, unless they are open already. */

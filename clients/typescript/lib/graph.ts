@@ -32,6 +32,10 @@ export class Vertex {
   work?: Work
   /** Of a window: the function that makes its accumulators. */
   fold?: Vertex
+  /** The step of the node whose output this one decodes. Its first function goes by the uid of that step. */
+  decodes?: Vertex
+  /** The names of the functions that have joined the step after its first one. */
+  readonly joined: string[] = []
 
   /** A step that `keeps` state or positions must have a uid of its own. Others are numbered where need be. */
   constructor(
@@ -52,6 +56,10 @@ export class Tap<T> {
 
   /** Whoever puts values here has made them of bytes or has copied them, and keeps none. */
   handsOver = false
+  /** The index in its step of the function that emits here. */
+  emitter = 0
+  /** The values have passed another tap of the same function, so a peek has seen them. */
+  repeats = false
 
   /** With `given` the values are still those of the call, read by that codec, and need not be sent back. */
   constructor(
@@ -70,7 +78,10 @@ export class Tap<T> {
 
   put(value: T, at: Instance): Pending {
     const all = this.#consumers as Next<T>[]
-    return all.length === 1 ? all[0]?.(value, at) : each(all, (consumer) => consumer(value, at))
+    if (at.probe.peeks && !this.repeats) at.probe.sample(this.emitter, value, at.row)
+    const pending = all.length === 1 ? all[0]?.(value, at) : each(all, (consumer) => consumer(value, at))
+    if (!pending) at.running[0] = this.emitter
+    return pending
   }
 
   /** Emits what a function has returned: nothing for undefined, and all that a generator yields. */
@@ -95,6 +106,7 @@ export function behind<T>(from: Vertex, read: (at: Instance, tap: Tap<T>) => Pen
   const step = { ...placed(from.step, ""), uid: `${from.step.uid}-${output ? "late" : "functions"}`, function: {} }
   const tap = new Tap<T>(new Vertex(step, [{ from, output }], false), given)
   tap.vertex.work = { record: (at) => read(at, tap) }
+  tap.vertex.decodes = output ? undefined : from
   tap.handsOver = true
   return tap
 }
@@ -137,5 +149,19 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
     const onError = recordErrors(step.onRecordError)
     return Step.fromPartial({ ...step, uid, onError, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
   })
-  return { steps, works: all.map(({ work, step }) => work && { ...work, policy: step.onRecordError, jobPolicy: ofJob }) }
+  const works = all.map((vertex, index) => {
+    const [{ work, step, joined }, uid] = [vertex, steps[index]?.uid ?? ""]
+    const owner = vertex.decodes ?? all.find((window) => window.fold === vertex)
+    const functions = [owner?.step.uid ?? uid, ...joined.map((name) => claim(name, uids))]
+    return work && { ...work, uid, functions, policy: step.onRecordError, jobPolicy: ofJob }
+  })
+  return { steps, works }
+}
+
+/** Adds a name to those that are taken, with a number if need be, and returns it. */
+function claim(name: string, taken: Set<string>): string {
+  let free = name
+  for (let n = 2; taken.has(free); n++) free = `${name}-${n}`
+  taken.add(free)
+  return free
 }

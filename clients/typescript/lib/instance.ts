@@ -14,7 +14,9 @@ import {
   type Rejection,
   TimerOperation,
 } from "./generated/simple.js"
+import type { MetricGroup } from "./metrics.js"
 import { declines, type RecordErrorAction, UnreadableRow } from "./policies.js"
+import { CLOSED, IDLE, type Logger, Probe } from "./probe.js"
 import { References } from "./references.js"
 import { checkSize, Reply } from "./reply.js"
 import { type Declarations, isKeyed, specs, Table } from "./state.js"
@@ -48,6 +50,10 @@ export interface Context<K = undefined> {
   /** The clock of the nodes. */
   readonly processingTime: number
   readonly subtask: { jobName: string; subtaskIndex: number; parallelism: number; restored: boolean }
+  /** Makes the function's own counters, gauges and histograms. The group and its metrics may be kept until `close`. */
+  readonly metrics: MetricGroup
+  /** Writes to the program's log. The lines also appear in the console and in `holdfast logs --cluster`. */
+  readonly log: Logger
   setTimer(timer: Timer): void
   deleteTimer(timer: Timer): void
   emit<T>(to: SideOutput<T>, value: T): void
@@ -74,12 +80,20 @@ export interface Work {
   /** The policies of the step and of the job for records that fail. */
   policy?: RecordErrorAction
   jobPolicy?: RecordErrorAction
+  /** The uid of the step, and the names of its functions. */
+  uid?: string
+  functions?: string[]
 }
 
 /** One function step in one attempt of a subtask. It answers the calls of the node. */
 export class Instance implements Context<unknown> {
   readonly states: Record<string, unknown> = {}
   readonly #tables: Table[] = []
+  readonly probe: Probe
+  /** Its only element is the index of the function that is running. */
+  readonly running: Int32Array
+  readonly metrics: MetricGroup
+  log: Logger = console
   #closed = false
   #ofCall?: AbortController
   subtask = Open.create()
@@ -107,6 +121,9 @@ export class Instance implements Context<unknown> {
     /** Reads a list or map that the call with this id has left out. */
     private readonly read?: (id: bigint, read: Read) => Found,
   ) {
+    this.probe = new Probe(work.functions, work.uid)
+    this.running = this.probe.times.running
+    this.metrics = this.probe.registry.group()
     for (const spec of specs(work.states ?? {})) {
       const table = new Table(spec, isKeyed(spec) ? () => this.#keyIndex(`the state ${spec.name}`) : () => 0)
       this.#tables.push(table)
@@ -157,7 +174,11 @@ export class Instance implements Context<unknown> {
   /** The messages that answer a call; a failure if the program's code throws. */
   async answer(call: Call): Promise<Answer[]> {
     try {
-      return await this.execute(call)
+      this.probe.begin(call.peeks)
+      this.running[0] = 0
+      const parts = await this.execute(call)
+      const { samples } = this.probe
+      return samples.length ? [Answer.fromPartial({ id: call.id, samples, more: true }), ...parts] : parts
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown : new Error(inspect(thrown))
       const [exception, message, stack] = [error.name, error.message, error.stack].map((text) => String(text).slice(0, 8192))
@@ -167,6 +188,7 @@ export class Instance implements Context<unknown> {
       return [Answer.fromPartial({ id: call.id, failure })]
     } finally {
       this.row = -1
+      this.running[0] = this.#closed ? CLOSED : IDLE
     }
   }
 
@@ -199,7 +221,9 @@ export class Instance implements Context<unknown> {
       }
       for (this.row = 0; this.row < this.records.count && !this.#closed; this.row++) {
         const pending = call.kind === CallKind.RECORDS ? this.work.record?.(this) : this.#fire()
-        if (pending) await pending
+        if (!pending) continue
+        await pending
+        this.running[0] = 0
       }
       this.row = -1
       await this.work.batch?.(this)
@@ -212,6 +236,7 @@ export class Instance implements Context<unknown> {
   async close(): Promise<void> {
     if (this.#closed) return
     this.#closed = true
+    this.running[0] = CLOSED
     this.#ofCall?.abort()
     await this.#hook("close")
   }

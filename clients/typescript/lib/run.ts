@@ -1,13 +1,26 @@
 import { on } from "node:events"
 import { readFileSync } from "node:fs"
+import { hostname } from "node:os"
 import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads"
 import { Receiver } from "./committed.js"
 import type { Replies, ToConnection, ToProgram } from "./connection.js"
 import type { Delivery } from "./delivery.js"
 import { access, type Environment, forwarded, isOn, release } from "./environment.js"
-import { Answer, type Call, CallKind, type End, type Found, Plan, RunRequest, RunResponse } from "./generated/simple.js"
+import {
+  Answer,
+  type Call,
+  CallKind,
+  type End,
+  type Found,
+  type Log,
+  Plan,
+  type Report,
+  RunRequest,
+  RunResponse,
+} from "./generated/simple.js"
 import { Instance, type Work } from "./instance.js"
 import type { Job } from "./job.js"
+import { type Logger, tee } from "./probe.js"
 import { checkSize } from "./reply.js"
 
 const CLIENT = "holdfast-typescript 0.2.0"
@@ -38,7 +51,7 @@ export interface RunOptions {
   /** Stops this process in an orderly way. The job waits for another one. */
   signal?: AbortSignal
   /** Takes the log, which goes to standard error by default. `console` will do, and so will most loggers. */
-  logger?: Record<"info" | "warn" | "error", (text: string) => void>
+  logger?: Logger
   /** The `HOLDFAST_*` variables, such as `HOLDFAST_ADDRESS`, in place of `process.env`. */
   env?: Environment
 }
@@ -47,7 +60,8 @@ const to = (level: string) => (text: string) => console.error(`${new Date().toIS
 const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
 function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {
-  const plan = { ...job.plan, environment: forwarded(env), configFile, release: release(), client: CLIENT }
+  const about = { host: hostname(), pid: process.pid, reports: true }
+  const plan = { ...job.plan, ...about, environment: forwarded(env), configFile, release: release(), client: CLIENT }
   checkSize(Plan.encode(plan).finish().length)
   return new Worker(new URL("./connection.js", import.meta.url), {
     workerData: { plan, access: access(env), replies },
@@ -79,12 +93,22 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   const post = (message: ToConnection) => connection?.postMessage(message)
   const stop = () => post({ stop: true })
   const [{ port1, port2 }, count] = [new MessageChannel(), new Int32Array(new SharedArrayBuffer(4))]
+  const lines: Log[] = []
+  const forwarding = tee(logger, lines)
   const open = (call: Call, stream: number) => {
     const sibling = [...instances.values()].find((other) => other.subtask.chain === call.open?.chain)
-    return new Instance(job.works[call.step] as Work, objectReuse, sibling?.references, (id, read) => {
+    const instance = new Instance(job.works[call.step] as Work, objectReuse, sibling?.references, (id, read) => {
       post({ answer: RunRequest.encode({ answer: Answer.fromPartial({ id, read }) }).finish(), stream, reads: true })
       return awaitReply({ port: port1, count })
     })
+    instance.log = forwarding
+    if (call.kind === CallKind.OPEN) post({ sample: instance.probe.times })
+    return instance
+  }
+  const report = (stream: number) => {
+    const send = (report: Report) => post({ answer: RunRequest.encode({ report }).finish(), stream })
+    for (const [number, { probe }] of instances) send({ functions: probe.report(number), logLines: [] })
+    send({ functions: [], logLines: lines.splice(0) })
   }
   const answer = async (call: Call, stream: number) => {
     const instance = instances.get(call.instance) ?? open(call, stream)
@@ -92,14 +116,16 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
     else if (call.kind !== CallKind.SPLITS) instances.set(call.instance, instance)
     for (const part of await instance.answer(call)) post({ answer: RunRequest.encode({ answer: part }).finish(), stream })
   }
-  const receivers = job.works.map((work) => work?.deliver && new Receiver(work, (text) => logger.warn(text)))
+  const receivers = job.works.map((work) => work?.deliver && new Receiver(work, forwarding.warn))
   const deliver = async ({ delivery, step, batch }: Delivery) => {
     const receiver = receivers[step] as Receiver
     return batch ? post({ delivered: await receiver.answer(batch), delivery }) : receiver.abort()
   }
   const closeAll = () => {
     for (const receiver of receivers) receiver?.abort()
-    const closing = [...instances.values()].map((one) => one.close().catch((error) => logger.warn(`close failed: ${error}`)))
+    const closing = [...instances.values()].map((one) =>
+      one.close().catch((error) => forwarding.warn(`close failed: ${error?.stack ?? error}`)),
+    )
     instances.clear()
     return Promise.all(closing)
   }
@@ -112,6 +138,7 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
       if ("call" in message) void answer(RunResponse.decode(message.call).call as Call, message.stream)
       else if ("log" in message)
         logger[message.log.level === "ERROR" ? "error" : message.log.level === "WARN" ? "warn" : "info"](message.log.text)
+      else if ("reportWanted" in message) report(message.stream)
       else if ("delivery" in message) void deliver(message)
       else if ("broken" in message) void closeAll()
       else if (message.end.exitStatus === 0) return

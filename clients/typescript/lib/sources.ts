@@ -44,6 +44,7 @@ function timed<T>(values: Tap<T>, { timestamp }: EventTime<T> = {}): Stream<T> {
   const next = timestamp ? new Tap<T>(values.vertex, values.given) : values
   if (timestamp) {
     next.handsOver = values.handsOver
+    next.repeats = true
     values.vertex.step.function = { assignsTimestamps: true }
     values.add((value, at) => {
       at.assigned = instant(timestamp(value))

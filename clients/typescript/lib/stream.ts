@@ -31,8 +31,11 @@ export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ c
 /** How values find a subtask of the next operator. `mark` gives a row its key. */
 type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row, value: T): void }
 
-/** The option of a function without state. With a policy it runs in a step of its own, to which values go through the stream's codec. */
-type FunctionOptions = Pick<OperatorOptions, "onRecordError">
+/** The options of a function without state. With a policy it runs in a step of its own, to which values go through the stream's codec. */
+type FunctionOptions = Pick<OperatorOptions, "onRecordError"> & {
+  /** Names the function in `holdfast describe`, `holdfast peek` and the console. The default is its name in the code. */
+  name?: string
+}
 
 /** The changes of a table, as the right side of a join; see {@link Stream.asTable}. */
 export interface Table<K, R> {
@@ -149,7 +152,9 @@ function encodeWith<T>(codec: Pick<Codec<T>, "encode">) {
 export class Stream<T> extends Flow<undefined, T> {
   /** Emits the result of `f` for each value. */
   map<R>(f: (value: T) => R, options: FunctionOptions = {}): Stream<Awaited<R>> {
-    return this.#then(options, (value, at, next) => after(f(value), (result) => next.put(result as Awaited<R>, at)))
+    return this.#then({ name: f.name || "map", ...options }, (value, at, next) =>
+      after(f(value), (result) => next.put(result as Awaited<R>, at)),
+    )
   }
 
   /** Keeps the values for which `f` holds. */
@@ -157,7 +162,7 @@ export class Stream<T> extends Flow<undefined, T> {
   filter(f: (value: T) => unknown, options?: FunctionOptions): Stream<T>
   filter(f: (value: T) => unknown, options: FunctionOptions = {}): Stream<T> {
     return this.#then(
-      options,
+      { name: f.name || "filter", ...options },
       (value, at, next) => after(f(value), (keep) => (keep ? next.put(value, at) : undefined)),
       this.codec,
     )
@@ -165,7 +170,7 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /** Emits any number of results for each value. */
   flatMap<R>(f: (value: T) => Iterable<R> | AsyncIterable<R> | Promise<Iterable<R>>, options: FunctionOptions = {}): Stream<R> {
-    return this.#then(options, (value, at, next) =>
+    return this.#then({ name: f.name || "flatMap", ...options }, (value, at, next) =>
       after<Iterable<R> | AsyncIterable<R>>(f(value), (all) => each(all, (one) => next.put(one, at))),
     )
   }
@@ -230,7 +235,11 @@ export class Stream<T> extends Flow<undefined, T> {
   forEach(f: (values: T[]) => unknown, options: OperatorOptions = {}): Sink {
     const vertex = new Vertex({ ...placed(options, "for-each"), function: { sink: true } }, this.edges(), false)
     vertex.work = {
-      record: (at) => void at.taken.push(at.cells.values.read(this.codec, at.row)),
+      record: (at) => {
+        at.taken.push(at.cells.values.read(this.codec, at.row))
+        if (at.probe.peeks) at.probe.sample(0, at.taken.at(-1), at.row)
+        return undefined
+      },
       batch: (at) => f(at.taken as T[]),
     }
     return new Sink(vertex)
@@ -244,7 +253,7 @@ export class Stream<T> extends Flow<undefined, T> {
       new Promise((resolve, reject) =>
         process.stdout.write(`${lines.join("\n")}\n`, (error) => (error ? reject(error) : resolve(0))),
       )
-    return this.map((value) => line(value).toWellFormed())
+    return this.map((value) => line(value).toWellFormed(), { name: "print" })
       .as(string)
       .forEach(write)
   }
@@ -295,7 +304,11 @@ export class Stream<T> extends Flow<undefined, T> {
   #then<R>(options: FunctionOptions, f: (value: T, at: Instance, next: Tap<R>) => Pending, same?: Codec<R>): Stream<R> {
     const taps = this.#under(options.onRecordError).map((tap) => {
       const next = new Tap<R>(tap.vertex, same && tap.given)
-      tap.add((value, at) => f(tap.own(value, at), at, next))
+      next.emitter = tap.vertex.joined.push(options.name ?? "function")
+      tap.add((value, at) => {
+        at.running[0] = next.emitter
+        return f(tap.own(value, at), at, next)
+      })
       return next
     })
     return new Stream(taps, same)

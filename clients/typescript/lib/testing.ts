@@ -150,6 +150,21 @@ export class TestRun {
     return items.map(({ key, value, time }) => ({ key: key?.toString(), value: value?.toString(), timestamp: time }))
   }
 
+  /**
+   * Returns the metrics of all functions since the last restart, by their groups and names joined by dots. A histogram appears as
+   * NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
+   */
+  metrics(): Record<string, number> {
+    const values = new Map<string, number>()
+    const add = (name: string, n: number | bigint = 0) => values.set(name, (values.get(name) ?? 0) + Number(n))
+    for (const metric of [...this.#instances.values()].flatMap((instance) => instance.probe.registry.values())) {
+      const name = metric.group ? `${metric.group}.${metric.name}` : metric.name
+      for (const n of metric.histogram?.counts ?? []) add(`${name}.count`, n)
+      add(metric.histogram ? `${name}.sum` : name, metric.histogram?.sum ?? metric.counter ?? metric.gauge)
+    }
+    return Object.fromEntries(values)
+  }
+
   #step(uid: string): number {
     const uids = this.job.plan.steps.map((step) => step.uid)
     if (!uids.includes(uid)) throw new Error(`the job has no operator "${uid}", only ${uids.join(", ")}`)

@@ -1,0 +1,98 @@
+// What an instance reports about its functions (docs/simple-mode.md, "Reports").
+import { inspect } from "node:util"
+import type { FunctionReport, Log, Sample } from "./generated/simple.js"
+import { Registry } from "./metrics.js"
+
+/** Takes lines of a log. `console` will do, and so will most loggers. */
+export type Logger = Record<"info" | "warn" | "error", (text: string) => void>
+
+/** The values of `Times.running` that name no function. */
+export const [IDLE, CLOSED] = [-1, -2]
+/** A prime number of ms does not keep step with timers of user code. */
+const SAMPLE_EVERY = 23
+const [TEXT_LENGTH, LINE_LENGTH, MAX_LINES] = [1025, 4097, 100]
+
+/** Memory that two threads share: the index of the function that is running, and the ms of each function so far. */
+export type Times = { running: Int32Array; busyMs: BigUint64Array }
+
+/** Samples the times of instances until they are closed. It runs in the connection's thread, which user code cannot block. */
+export function startSampler(): (times: Times) => void {
+  const all = new Set<Times>()
+  let last = Math.round(performance.now())
+  const sample = () => {
+    const now = Math.round(performance.now())
+    for (const times of all) {
+      const running = Atomics.load(times.running, 0)
+      if (running === CLOSED) all.delete(times)
+      else if (running in times.busyMs) Atomics.add(times.busyMs, running, BigInt(now - last))
+    }
+    last = now
+  }
+  setInterval(sample, SAMPLE_EVERY).unref()
+  return (times) => void all.add(times)
+}
+
+/** The times, metrics and samples of one instance. */
+export class Probe {
+  readonly times: Times
+  readonly registry = new Registry()
+  /** How many more samples the current call wants, by name. Undefined while nobody looks. */
+  peeks: Map<string, number> | undefined
+  samples: Sample[] = []
+
+  /** A peek at the step's `uid` means its first function. */
+  constructor(
+    private readonly names: string[] = [],
+    private readonly uid = "",
+  ) {
+    const shared = (bytes: number) => new SharedArrayBuffer(bytes)
+    this.times = { running: new Int32Array(shared(4)).fill(IDLE), busyMs: new BigUint64Array(shared(8 * names.length)) }
+  }
+
+  /** Starts a call. */
+  begin(peeks: Record<string, number>): void {
+    const wanted = Object.entries(peeks)
+    this.peeks = wanted.length ? new Map(wanted) : undefined
+    this.samples = []
+  }
+
+  /** Samples a value that a function has emitted for a row of the call, if it is wanted. */
+  sample(index: number, value: unknown, cause: number): void {
+    for (const name of new Set([this.names[index] ?? "", index === 0 ? this.uid : ""])) {
+      const left = this.peeks?.get(name)
+      if (!left) continue
+      this.peeks?.set(name, left - 1)
+      this.samples.push({ function: name, value: shown(value).slice(0, TEXT_LENGTH), cause: Math.max(cause, 0) })
+    }
+  }
+
+  /** Only the first function of a step has a context, so all metrics are its own. */
+  report(instance: number): FunctionReport[] {
+    return this.names.map((name, i) => ({
+      instance,
+      name,
+      busyMs: Atomics.load(this.times.busyMs, i),
+      metrics: i === 0 ? this.registry.values() : [],
+      metricsTruncated: this.registry.truncated,
+    }))
+  }
+}
+
+/** Returns a value as text. Looking at a value never fails a job. */
+function shown(value: unknown): string {
+  try {
+    return typeof value === "string" ? value : inspect(value, { depth: 5, breakLength: Infinity, compact: true })
+  } catch (error) {
+    return `(a value that cannot be shown: ${error})`
+  }
+}
+
+/** Returns a logger that writes to another one, and keeps the newest lines in `lines`. */
+export function tee(logger: Logger, lines: Log[]): Logger {
+  const at = (level: keyof Logger) => (text: string) => {
+    const line = { level: level.toUpperCase(), text: shown(text).slice(0, LINE_LENGTH), timeMs: BigInt(Date.now()) }
+    if (lines.push(line) > MAX_LINES) lines.shift()
+    logger[level](text)
+  }
+  return { info: at("info"), warn: at("warn"), error: at("error") }
+}
