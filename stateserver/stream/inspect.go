@@ -40,6 +40,9 @@ func (x *session) chain() (uids []string) {
 
 // onProbed takes the times and the metrics of a heartbeat. The caller holds mu.
 func (x *session) onProbed(p *holdfastv1.SourceProgress) {
+	if len(p.Functions)+len(p.Metrics) == 0 { // an older client
+		return
+	}
 	chain := x.chain()
 	metrics, truncated := inspect.BoundMetrics(p.Metrics, chain)
 	x.hold.probed = probed{inspect.BoundFunctions(p.Functions, chain), metrics, truncated || p.MetricsTruncated}
