@@ -81,6 +81,39 @@ func deadLetters(t *testing.T, start ordersProgram) {
 	harness.Until(t, "each result and each dead letter", compare)
 }
 
+// TestDeadLetters_Replay: after a fix, the orders that were refused count once, however often they are replayed.
+func TestDeadLetters_Replay(t *testing.T) {
+	b, c := sharedBroker(t), harness.Processes(t, harness.Options{Size: 1})
+	in, counts, dead := b.topic(1), b.topic(1), b.topic(1)
+	o := orders{count: map[string]int{}, results: map[string]int{}, letters: map[string]int{}}
+	o.write(b, in, 100)
+	p := startGoOrders(t, c, b.address, in, counts, dead)
+	listed := func(want string) {
+		harness.Until(t, want, func() error {
+			if stdout, stderr, _ := c.CommandLine().Run("dead-letters", "list", "orders"); !strings.Contains(stdout, "\n"+want) {
+				return errors.New(stdout + stderr)
+			}
+			return nil
+		})
+	}
+	listed("8 ready, 0 replayed earlier")
+	p.Kill()
+	for _, want := range []string{"8 replayed, 0 replayed earlier\n", "0 replayed, 8 replayed earlier\n"} {
+		if got := c.CommandLine().Must("dead-letters", "replay", "orders"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	t.Setenv(envOrdersFixed, "1")
+	startGoOrders(t, c, b.address, in, counts, dead)
+	listed("6 ready, 8 replayed earlier") // the malformed ones have failed again
+	harness.Until(t, "the two refused orders to count", func() error {
+		if got, want := c.Counts(harness.StateRef{Job: "orders", Operator: "counter", State: "count"})["u7"], int64(o.count["u7"]+2); got != want {
+			return fmt.Errorf("their user has %d orders, want %d", got, want)
+		}
+		return nil
+	})
+}
+
 // orders is what was written, and what has to come of it.
 type orders struct {
 	written          int
@@ -171,6 +204,9 @@ func startOrders(t *testing.T, command harness.Command) *harness.Process {
 // envOrders turns this test binary into testdata/orders.py in Go.
 const envOrders = "HOLDFAST_TEST_ORDERS"
 
+// envOrdersFixed makes that program accept refused orders.
+const envOrdersFixed = "HOLDFAST_TEST_ORDERS_FIXED"
+
 // ordersOperator does not return in a process that is to be one.
 func ordersOperator() {
 	if os.Getenv(envOrders) == "" {
@@ -233,7 +269,7 @@ func (c *orderCounter) FlatMap(o order, out holdfast.Collector[string]) error {
 		return err
 	}
 	out.Collect(fmt.Sprintf("(%s,%d)", *o.User, n+1))
-	if o.Refused {
+	if o.Refused && os.Getenv(envOrdersFixed) == "" {
 		return errors.New("refused")
 	}
 	return nil

@@ -23,11 +23,19 @@ const (
 	maxDigests = 5_000_000
 )
 
+var errNoTopic = errors.New("the brokers do not know the topic")
+
 func (t topic) receipts() string { return t.name + ".replayed" }
 
 // Each calls visit for each selected letter, in the order of each partition. It leaves out further letters of the same record.
 func (j *Job) Each(ctx context.Context, visit func(Letter) error) error {
-	return j.eachTopic(func(t topic) error { return j.read(ctx, t, visit) })
+	return j.eachTopic(func(t topic) error {
+		replayed, err := j.readReceipts(ctx, t)
+		if err != nil && !errors.Is(err, errNoTopic) {
+			return err
+		}
+		return j.readLetters(ctx, t, replayed, visit)
+	})
 }
 
 func (j *Job) eachTopic(do func(topic) error) error {
@@ -45,18 +53,19 @@ func (j *Job) properties(t topic) map[string]string {
 	return p
 }
 
-func (j *Job) read(ctx context.Context, t topic, visit func(Letter) error) error {
-	replayed, seen := map[digest]bool{}, map[digest]bool{}
-	err := consume(ctx, j.properties(t), t.receipts(), func(r *kgo.Record) error {
+func (j *Job) readReceipts(ctx context.Context, t topic) (map[digest]bool, error) {
+	replayed := map[digest]bool{}
+	return replayed, consume(ctx, j.properties(t), t.receipts(), func(r *kgo.Record) error {
 		if d, err := hex.DecodeString(string(r.Key)); err == nil && len(d) == len(digest{}) {
 			return remember(replayed, digest(d))
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return consume(ctx, j.properties(t), t.name, func(r *kgo.Record) error {
+}
+
+func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool, visit func(Letter) error) error {
+	seen := map[digest]bool{}
+	err := consume(ctx, j.properties(t), t.name, func(r *kgo.Record) error {
 		l := Letter{Record: r, Status: Unreplayable}
 		if l.Header("job") != j.name() || j.Operator != "" && l.Header("operator") != j.Operator {
 			return nil
@@ -75,6 +84,10 @@ func (j *Job) read(ctx context.Context, t topic, visit func(Letter) error) error
 		}
 		return cmp.Or(remember(seen, d), visit(l))
 	})
+	if errors.Is(err, errNoTopic) {
+		return nil // the first letter will create it
+	}
+	return err
 }
 
 func remember(set map[digest]bool, d digest) error {
@@ -84,7 +97,7 @@ func remember(set map[digest]bool, d digest) error {
 	return nil
 }
 
-// consume visits the committed records that a topic has now. A topic that does not exist has none.
+// consume visits the committed records that a topic has now.
 func consume(ctx context.Context, properties map[string]string, topic string, visit func(*kgo.Record) error) error {
 	opts, _, err := kafkaconf.Consumer(properties)
 	if err != nil {
@@ -132,7 +145,7 @@ func endOffsets(ctx context.Context, admin *kadm.Client, topic string) (map[int3
 	defer cancel()
 	starts, err := admin.ListStartOffsets(ctx, topic)
 	if err = cmp.Or(err, starts.Error()); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil, nil
+		return nil, fmt.Errorf("%w %q", errNoTopic, topic)
 	} else if err != nil {
 		return nil, fmt.Errorf("list the offsets of %q: %w; if the brokers need TLS or a login, use --kafka-config", topic, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,7 +30,11 @@ func (j *Job) Replay(ctx context.Context, done func(Letter)) error {
 		if err := r.begin(ctx); err != nil {
 			return err
 		}
-		if err := j.read(ctx, t, func(l Letter) error { return r.add(ctx, l) }); err != nil {
+		replayed, err := j.readReceipts(ctx, t) // a broker that does not know their topic must not pass for "none"
+		if err != nil {
+			return err
+		}
+		if err := j.readLetters(ctx, t, replayed, func(l Letter) error { return r.add(ctx, l) }); err != nil {
 			return err
 		}
 		return r.commit(ctx)
@@ -71,7 +76,12 @@ func (r *replay) begin(ctx context.Context) error {
 	if _, _, err := r.client.ProducerID(ctx); err != nil {
 		return fmt.Errorf("start a transactional producer: %w", err)
 	}
-	return nil
+	for { // a new topic takes a moment to reach all brokers
+		if _, err := endOffsets(ctx, admin, receipts); !errors.Is(err, errNoTopic) && !kerr.IsRetriable(err) || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 func (r *replay) add(ctx context.Context, l Letter) error {
