@@ -450,6 +450,10 @@ check-proto: $(PROTO_TOOLS) ## buf lint, and the checked-in code equals a fresh 
 proto-breaking: $(TOOLS)/buf ## compatible with the last release, or with main (PROTO_BASE=revision)
 	scripts/proto.sh breaking
 
+.PHONY: pictures
+pictures: venv-python ## photograph the console for docs/images: two minutes, with Chromium
+	HOLDFAST_TEST_PICTURES=$(CURDIR)/docs/images go test ./integration/e2e/console -run Console_Pictures -count=1
+
 .PHONY: docs
 docs: ## write the reference pages of the configuration, the metrics and the connectors, and the dashboard
 	go generate ./internal/config

@@ -1,8 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -16,12 +18,22 @@ type chart struct {
 	Title string
 	// Summary says in words what is drawn.
 	Summary string
+	// Peak names the highest point of a line.
+	Peak string
 	// Levels are the lines of the vertical axis, Marks the words below the other.
 	Levels []label
 	Marks  []mark
 	// Line and Area are paths.
 	Line, Area string
 	Bars       []bar
+	Events     []event
+}
+
+// event is a vertical line.
+type event struct {
+	X     int
+	Title string
+	Tone  tone
 }
 
 type mark struct {
@@ -51,7 +63,7 @@ func (c *chart) scale(points []point, bytes bool, format func(float64) string) (
 	}
 	top := math.Exp2(math.Ceil(math.Log2(most)))
 	if !bytes {
-		unit := math.Pow10(int(math.Log10(most)))
+		unit := math.Pow10(int(math.Ceil(math.Log10(most))) - 1)
 		top = math.Ceil(most/unit/2) * unit * 2
 	}
 	y = func(value float64) int { return plotBottom - int(math.Round(value/top*(plotBottom-plotTop))) }
@@ -61,11 +73,21 @@ func (c *chart) scale(points []point, bytes bool, format func(float64) string) (
 	return y
 }
 
-// lineChart draws points from one time to another, in ms. The line is broken where two are further apart than gap.
-func lineChart(title string, points []point, from, to, gap int64) *chart {
-	c := &chart{Title: title, Summary: fmt.Sprintf("%s: %s at the end", title, short(points[len(points)-1].value))}
-	y := c.scale(points, false, short)
-	x := func(at int64) int { return plotLeft + int((at-from)*(plotRight-plotLeft)/max(to-from, 1)) }
+// timeAxis is the time that a chart covers, in ms since 1970.
+type timeAxis struct{ from, to int64 }
+
+func (a timeAxis) x(at int64) int {
+	return plotLeft + int((at-a.from)*(plotRight-plotLeft)/max(a.to-a.from, 1))
+}
+
+// lineChart draws points over time. The line is broken where two are more than gap ms apart.
+func lineChart(title string, points []point, axis timeAxis, gap int64, format func(float64) string) *chart {
+	peak := slices.MaxFunc(points, func(a, b point) int { return cmp.Compare(a.value, b.value) })
+	c := &chart{Title: title, Summary: fmt.Sprintf("%s: %s at the end", title, format(points[len(points)-1].value))}
+	if peak.value > 0 {
+		c.Peak = fmt.Sprintf("peak %s at %s", format(peak.value), clock(peak.at))
+	}
+	x, y := axis.x, c.scale(points, false, format)
 	var line, area strings.Builder
 	for i, p := range points {
 		if i == 0 || p.at-points[i-1].at > gap {
@@ -80,7 +102,7 @@ func lineChart(title string, points []point, from, to, gap int64) *chart {
 		}
 	}
 	c.Line, c.Area = line.String(), area.String()
-	c.Marks = []mark{{plotLeft, clock(from), "start"}, {(plotLeft + plotRight) / 2, clock((from + to) / 2), "middle"}, {plotRight, clock(to), "end"}}
+	c.Marks = []mark{{plotLeft, clock(axis.from), "start"}, {(plotLeft + plotRight) / 2, clock((axis.from + axis.to) / 2), "middle"}, {plotRight, clock(axis.to), "end"}}
 	return c
 }
 

@@ -49,7 +49,6 @@ type Console struct {
 	handler http.Handler
 
 	sessions *sessions
-	trends   trends
 	probes   probes
 	streams  atomic.Int32
 	// comparing has a token while two states are in memory.
@@ -95,6 +94,9 @@ func (c *Console) routes() *http.ServeMux {
 		"/jobs/{job}/checkpoints/configuration": ofCheckpoints("configuration", checkpointConfigurationPage),
 		"/jobs/{job}/checkpoints/{id}":          ofJob("checkpoints", checkpointPage),
 		"/jobs/{job}/exceptions":                ofJob("exceptions", exceptionsPage),
+		"/jobs/{job}/metrics":                   ofJob("metrics", metricsPage),
+		"/jobs/{job}/records":                   ofJob("records", recordsPage),
+		"/jobs/{job}/logs":                      ofJob("logs", logsPage),
 		"/jobs/{job}/sinks":                     ofJob("sinks", sinksPage),
 		"/jobs/{job}/state":                     ofState("", statePage),
 		"/jobs/{job}/state/diff":                ofState("diff", diffPage),

@@ -3,8 +3,9 @@ package console
 import (
 	"fmt"
 	"image"
+	"slices"
+	"strings"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -60,18 +61,15 @@ func TestEdge_RateIsExactOrSaysThatItIsNot(t *testing.T) {
 	}
 }
 
-func TestTrends_DoNotGrow(t *testing.T) {
-	var all trends
-	begin := time.Now()
-	for s := range 3600 {
-		for _, job := range []string{"open", fmt.Sprint(s)} {
-			all.add(job, sample{at: begin.Add(time.Duration(s) * time.Second), rate: new(float64(s))})
-		}
+func TestHistory_ChartsKeepAShortPeakAndShowGaps(t *testing.T) {
+	h := &holdfastv1.ReadHistoryResponse{StepMs: 5000, Events: []*holdfastv1.JobEvent{{TimeMs: -1}, {TimeMs: 1_800_000}}}
+	for step := range int64(721) {
+		h.Samples = append(h.Samples, &sample{TimeMs: step * 5000, Dropped: uint64(7 + step/600*100)})
 	}
-	if n := len(all.byJob["open"]); n < 100 || n > int(trendLength/trendStep)+1 || len(all.byJob) > maxTrends {
-		t.Errorf("%d samples, %d jobs", n, len(all.byJob))
-	}
-	if charts := all.charts("open"); len(charts) != 1 || charts[0].Levels[2].Text != "4 k" {
-		t.Errorf("charts: %+v", charts)
+	h.Samples = slices.Delete(h.Samples, 100, 110)
+	charts := historyCharts(h)
+	if c := charts[0]; len(charts) != 1 || c.Peak != "peak 100 at 00:50:00" || !strings.Contains(c.Line, fmt.Sprintf(" %dL", plotTop)) ||
+		strings.Count(c.Line, "M") != 2 || len(c.Events) != 1 || c.Events[0].X != (plotLeft+plotRight)/2 {
+		t.Errorf("%d charts, the first: %+v", len(charts), c)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 func exceptionsPage(j *job, p *page) error {
@@ -17,7 +19,7 @@ func exceptionsPage(j *job, p *page) error {
 			Title: moment(e.GetTimeMs()), Badge: badge(word(e.GetExceptionClass(), "EXCEPTION_CLASS_")),
 			Code: lines(strings.TrimSpace(e.GetError().GetMessage())), Stack: lines(strings.TrimSpace(details["stack"])),
 			Facts: []fact{
-				{"Subtask", where}, {"Node", text(nodeName(e.GetNodeName(), e.GetNodeId()))}, {"Process", code(e.GetProcessId())},
+				{"Subtask", where}, {"Node", text(nodeName(e.GetNodeName(), e.GetNodeId()))}, {"Process", code(jobview.ProcessName(j.JobDescription, e.GetProcessId()))},
 				{"Reason", code(strings.TrimPrefix(e.GetError().GetReason().String(), "ERROR_REASON_"))},
 			},
 		}

@@ -255,19 +255,23 @@ func labelled(e *jobview.Edge, x, y int) arrow {
 	return a
 }
 
-func boxHeight(c *jobview.Chain) int { return boxBase + lineHeight*min(len(c.Operators), namesShown) }
+func boxHeight(c *jobview.Chain) int { return boxBase + lineHeight*min(len(c.Shown), namesShown) }
 
 func newBox(j *job, c *jobview.Chain) box {
 	b := box{Width: boxWidth, Height: boxHeight(c), Class: "unknown", Path: j.operatorLink(c.UID()).Path, Shares: loadOf(c.Flow), Load: strings.ToLower(chainStatus(c).Text)}
 	b.Foot = b.Height - boxBase + 12
 	var names []string
-	for i, o := range c.Operators {
+	slow := jobview.SlowFunction(c.Subtasks)
+	for i, o := range c.Shown {
 		name := label{Y: 23 + i*lineHeight, Text: "→ " + cut(plain(o.GetUid()), nameLength), Class: "next"}
 		switch {
 		case i == 0:
 			name.Text, name.Class = cut(plain(o.GetUid()), nameLength-2), "first"
-		case i == namesShown-1 && len(c.Operators) > namesShown:
-			name.Text = fmt.Sprintf("→ %d more", len(c.Operators)-i)
+		case i == namesShown-1 && len(c.Shown) > namesShown:
+			name.Text = fmt.Sprintf("→ %d more", len(c.Shown)-i)
+		}
+		if slow != nil && slow.OperatorUID == o.GetUid() {
+			name.Class += " slow"
 		}
 		if names = append(names, plain(o.GetUid())); i < namesShown {
 			b.Names = append(b.Names, name)

@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -34,6 +35,16 @@ func (j *job) ended() bool  { return coordinator.Ended(j.GetSummary().GetStatus(
 
 func (j *job) may(role access.Role) bool { return j.cfg.Guard.Allows(j.who, role, j.name()) }
 
+// mayRead refuses a visitor who lacks the role read-state.
+func (j *job) mayRead(what string) error {
+	if j.may(access.ReadState) {
+		return nil
+	}
+	return refusal(http.StatusForbidden, "You may not read the %s of this job: that needs the role read-state for it.", what)
+}
+
+func (j *job) isHelper(uid string) bool { return j.chains.IsHelper(j.chains.Operator(uid)) }
+
 func (j *job) operatorLink(uid string) cell {
 	return cell{Text: plain(uid), Path: j.path + "/operators/" + url.PathEscape(uid)}
 }
@@ -59,7 +70,6 @@ func ofJob(tab string, fill func(*job, *page) error) loader {
 			return nil, err
 		}
 		j := &job{visit: v, JobDescription: answer.GetJob(), path: jobPath(asked), chains: jobview.Of(answer.GetJob())}
-		v.trends.note(j)
 		p := &page{Title: plain(j.name()), Section: "job", Live: true, Job: j.header(), Tabs: j.tabs(tab), Notices: j.notices()}
 		if err = fill(j, p); errors.Is(err, errAnswered) {
 			return nil, nil
@@ -92,9 +102,9 @@ func (j *job) tabs(current string) []link {
 			problems++
 		}
 	}
-	return tabs(j.path, current, link{Text: "Overview"}, link{Text: "Checkpoints", Path: "checkpoints"},
-		link{Text: "Exceptions", Path: "exceptions", Count: len(j.GetExceptions())}, link{Text: "Sinks", Path: "sinks", Count: problems},
-		link{Text: "State", Path: "state"}, link{Text: "Configuration", Path: "configuration"})
+	return tabs(j.path, current, link{Text: "Overview"}, link{Text: "Metrics", Path: "metrics"}, link{Text: "Records", Path: "records"},
+		link{Text: "State", Path: "state"}, link{Text: "Checkpoints", Path: "checkpoints"}, link{Text: "Sinks", Path: "sinks", Count: problems},
+		link{Text: "Exceptions", Path: "exceptions", Count: len(j.GetExceptions())}, link{Text: "Logs", Path: "logs"}, link{Text: "Configuration", Path: "configuration"})
 }
 
 // tabs puts links below a path, and marks the current one.
@@ -126,14 +136,17 @@ func (j *job) notices() (out []notice) {
 }
 
 func jobPage(j *job, p *page) error {
-	p.Notices = append(p.Notices, j.operatorNotices()...)
-	p.add(block{Tiles: j.tiles()}, block{Title: "Job graph", Text: j.bottleneck(), Graph: drawGraph(j, nil)}, j.chainTable().card())
+	charts, timeline := j.history()
+	p.add(block{Tiles: j.tiles()})
+	if findings := append(j.bottleneck(), j.operatorNotices()...); len(findings) > 0 {
+		p.add(block{Notices: findings})
+	}
+	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)}, charts, j.chainTable().card())
 	if len(j.GetTotals()) > 0 {
 		p.add(j.totalsTable().card())
 	}
-	if charts := j.trends.charts(j.id()); len(charts) > 0 {
-		p.add(block{Title: "The last five minutes", Charts: charts, Note: "The node notes these figures while a page of the job is open."})
-	}
+	p.add(timeline)
+	p.add(j.recentLog()...)
 	return nil
 }
 
@@ -144,13 +157,13 @@ func (j *job) tiles() []fact {
 		checkpoint = id(s.GetLatestCompletedCheckpoint()).noted(fmt.Sprintf("every %s, %s failed", span(every), count(j.GetCheckpointCounts().GetAborted())))
 	}
 	tiles := []fact{
-		{"Records read", known(all.In, perSecond).noted("a second")},
+		{"Records read", known(all.In, perSecond).noted("a second" + j.totalRead())},
 		{"Lag", known(all.Lag, count).noted("records, at the last checkpoint")},
 		{"Latest checkpoint", checkpoint},
 		{"Subtasks", textf("%d / %d", s.GetSubtasksRunning(), s.GetSubtasks()).noted(fmt.Sprintf("%s, %d on standby", plural(s.GetRestarts(), "restart"), j.GetStandbySlots()))},
 	}
 	if len(j.GetTotals()) > 0 {
-		tiles = append(tiles, j.droppedTile())
+		tiles = slices.Insert(tiles, 1, j.droppedTile())
 	}
 	if all.Watermark != nil {
 		tiles = append(tiles, fact{"Event time", text(behind(*all.Watermark)).noted(j.heldBack(all.HeldBackBy))})
@@ -166,20 +179,26 @@ func (j *job) heldBack(by string) string {
 	return "held back by " + plain(j.chains.Cause(by))
 }
 
-// bottleneck names the operator that others wait for, if there is one.
-func (j *job) bottleneck() string {
-	c := j.chains.Slowest()
-	if c == nil {
-		return ""
+// bottleneck names the function that takes most of a subtask's time, or else the operator that others wait for.
+func (j *job) bottleneck() []notice {
+	if f := jobview.SlowFunction(j.GetSubtasks()); f != nil {
+		return []notice{{
+			Tone: warn, Text: fmt.Sprintf("The slowest function is %s: it takes %s of the time of subtask %d.", plain(f.Name), percent(jobview.Percent(f.MsPerSecond)), f.Subtask),
+			Link: link{Text: "Show all functions", Path: j.path + "/metrics"},
+		}}
 	}
-	return fmt.Sprintf("The slowest operator is %s: its subtask %d is busy %s of the time, and others wait for it.", c.UID(), c.Busiest.GetIndex(), percent(loadOf(c.Flow).Busy))
+	if c := j.chains.Slowest(); c != nil {
+		return []notice{{Tone: warn, Text: fmt.Sprintf("The slowest chain begins with %s: its subtask %d is busy %s of the time, and others wait for it.",
+			plain(c.Shown[0].GetUid()), c.Busiest.GetIndex(), percent(loadOf(c.Flow).Busy))}}
+	}
+	return nil
 }
 
 func (j *job) chainTable() *table {
 	t := newTable("Operators", "", "*Operator", "Status", "#Subtasks", "#Records in/s", "#Records out/s", "Busiest subtask", "Back-pressure", "Low watermark", "#Late", "#Lag")
 	for _, c := range j.chains {
-		name := j.operatorLink(c.UID())
-		for _, o := range c.Operators[1:] {
+		name := j.operatorLink(c.Shown[0].GetUid())
+		for _, o := range c.Shown[1:] {
 			name.Note = strings.TrimSpace(name.Note + " → " + plain(o.GetUid()))
 		}
 		t.add(name, chainStatus(c), textf("%d / %d", runningIn(c), len(c.Subtasks)), known(c.In, perSecond), known(c.Out, perSecond),

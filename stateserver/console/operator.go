@@ -17,22 +17,22 @@ func operatorPage(j *job, p *page) error {
 	if c == nil {
 		return refusal(http.StatusNotFound, "The job has no operator “%s”.", plain(cut(j.r.PathValue("uid"), 200)))
 	}
-	p.add(block{Title: "Job graph", Graph: drawGraph(j, c)}, subtaskTable(c).card())
-	for _, t := range []*table{watermarkTable(c), j.hotKeyTable(c), splitTable(c), stateSizeTable(c)} {
+	p.add(block{Title: "Job graph", Graph: drawGraph(j, c), Links: []link{{Text: "Look at records", Path: j.recordsPath(j.r.PathValue("uid"))}}}, j.subtaskTable(c).card())
+	for _, t := range []*table{j.functionTable(c.Subtasks), watermarkTable(c), j.hotKeyTable(c), splitTable(c), stateSizeTable(c)} {
 		if len(t.Rows) > 0 {
 			p.add(t.compact().card())
 		}
 	}
-	p.add(j.operatorTable(c.Operators).card())
+	p.add(j.operatorTable(c.Shown).card())
 	return nil
 }
 
-func subtaskTable(c *jobview.Chain) *table {
-	t := newTable("Subtasks of "+plain(c.UID()), "It has no subtasks yet.",
+func (j *job) subtaskTable(c *jobview.Chain) *table {
+	t := newTable("Subtasks of "+plain(c.Shown[0].GetUid()), "It has no subtasks yet.",
 		"Subtask", "Status", "*Node and process", "#Records in/s", "#Records out/s", "#Bytes in/s", "#Queue", "Load", "Back-pressure", "#Restored from")
 	for _, s := range c.Subtasks {
 		f := jobview.FlowOf(s)
-		t.add(number(s.GetIndex()), badge(word(s.GetStatus(), "SUBTASK_STATUS_")), text(nodeName(s.GetNodeName(), s.GetNodeId())).noted(plain(s.GetProcessId())),
+		t.add(number(s.GetIndex()), badge(word(s.GetStatus(), "SUBTASK_STATUS_")), text(nodeName(s.GetNodeName(), s.GetNodeId())).noted(plain(jobview.ProcessName(j.JobDescription, s.GetProcessId()))),
 			known(f.In, perSecond), known(f.Out, perSecond), known(f.BytesIn, func(n float64) string { return size(uint64(n)) }), known(f.QueuePercent, percent),
 			loadCell(f), pressureCell(f), id(s.GetRestoredCheckpoint()))
 	}

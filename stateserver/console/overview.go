@@ -20,7 +20,7 @@ func overviewPage(v *visit) (*page, error) {
 	slices.SortStableFunc(jobs, func(a, b *holdfastv1.JobSummary) int {
 		return cmp.Or(cmp.Compare(b.GetEndedMs(), a.GetEndedMs()), cmp.Compare(a.GetName(), b.GetName()))
 	})
-	running := newTable("Running jobs", "No job is running. Start one with: holdfast run -- PROGRAM", "*Job", "Status", "#Subtasks", "Started", "#Duration", "#Checkpoint", "#Restarts", "#Dropped")
+	running := newTable("Running jobs", "No job is running. Start one with: holdfast run -- PROGRAM", "*Job", "Status", "#Records/s", "#Lag", "#Dropped", "#Subtasks", "#Duration", "#Checkpoint", "#Restarts")
 	ended := newTable("Completed jobs", "No job has ended.", "*Job", "Status", "Started", "Ended", "#Duration", "#Restarts", "#Dropped")
 	for _, j := range jobs {
 		name := cell{Text: plain(j.GetName()), Path: jobPath(j.GetName())}
@@ -29,8 +29,8 @@ func overviewPage(v *visit) (*page, error) {
 			ended.add(name, jobStatus(j), text(moment(j.GetCreatedMs())), text(moment(j.GetEndedMs())), jobDuration(j), number(j.GetRestarts()), dropped(j))
 			continue
 		}
-		running.add(name, jobStatus(j), textf("%d / %d", j.GetSubtasksRunning(), j.GetSubtasks()), text(moment(j.GetCreatedMs())), jobDuration(j),
-			id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()), dropped(j))
+		running.add(name, jobStatus(j), known(j.RecordsPerSecond, perSecond), known(j.Lag, count), dropped(j),
+			textf("%d / %d", j.GetSubtasksRunning(), j.GetSubtasks()), jobDuration(j), id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()))
 	}
 	tiles := jobTiles(jobs)
 	if c, err := v.describeCluster(); err == nil { // the jobs are worth showing without it

@@ -63,8 +63,10 @@ type block struct {
 	Title string
 	Badge cell
 	Text  string
-	Tiles []fact
-	Graph *graph
+	// Tiles and Notices each stand alone, in place of a card.
+	Tiles   []fact
+	Notices []notice
+	Graph   *graph
 	// Charts stand side by side.
 	Charts []*chart
 	Code   string

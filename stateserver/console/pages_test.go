@@ -26,6 +26,7 @@ func TestPages_TextOfUsersStaysText(t *testing.T) {
 	r, job := startRig(t), jobPath(odd)
 	paths := []string{"/", "/nodes", "/sign-in?next=" + url.QueryEscape("/jobs/"+odd)}
 	for _, below := range strings.Fields(`. /operators/in /checkpoints /checkpoints/history /checkpoints/summary /checkpoints/configuration /checkpoints/7
+		/metrics /logs /records /records?operator=%ff
 		/exceptions /sinks /configuration /state /state/diff?a=7&b=live /operation /actions/savepoint /actions/stop /actions/rescale /actions/resume /actions/cancel
 		/actions/checkpoint /actions/resolve?sink=s /actions/redirect?sink=s /actions/discard?sink=s /state?key=` + url.QueryEscape(odd)) {
 		paths = append(paths, job+strings.TrimPrefix(below, "."))
@@ -215,4 +216,25 @@ func TestPages_ShowDroppedRecords(t *testing.T) {
 	r := startRig(t)
 	r.want(r.get("/"), 200, "12 late")
 	r.want(r.get("/jobs/1"), 200, "12 late at ")
+}
+
+func TestPages_ShowWhatProgramsReport(t *testing.T) {
+	r := startRig(t)
+	for path, wanted := range map[string][]string{
+		"":                     {"The slowest function is " + odd, "event " + odd, `\x1b` + odd},
+		"/metrics":             {"group." + odd, "NaN", "Some metrics are left out"},
+		"/logs":                {`\x1b` + odd, "did not answer: n2"},
+		"/state?type=int64":    {"Shown as bytes: 54 bytes are not a valid int64."},
+		"/records?operator=in": {"value " + odd},
+	} {
+		d := r.get("/jobs/1" + path)
+		for _, want := range wanted {
+			r.want(d, http.StatusOK, want)
+		}
+	}
+	if peeks := r.requests("JobService/Peek"); len(peeks) != 1 {
+		t.Errorf("only the page of records may sample, but the calls were %v", peeks)
+	}
+	r.set("JobService/ReadHistory", status.Error(codes.Unimplemented, "the leader is of an earlier release"))
+	r.want(r.get("/jobs/1"), http.StatusOK, "Job graph")
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"io"
+	"math"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
@@ -108,9 +109,11 @@ func oddJob() *holdfastv1.JobDescription {
 				Inputs: []*holdfastv1.OperatorInput{{OperatorUid: "in", Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH}}},
 		}},
 		Subtasks: []*holdfastv1.SubtaskDescription{{OperatorUid: "in", ProcessId: odd, Positions: []*holdfastv1.Position{{Topic: odd}},
-			Flow: &holdfastv1.SubtaskFlow{WatermarkMs: new(int64(1)), HeldBackBy: odd, HotKeys: []*holdfastv1.HotKey{{Key: []byte(odd)}}}}},
+			Flow: &holdfastv1.SubtaskFlow{WatermarkMs: new(int64(1)), HeldBackBy: odd, Functions: []*holdfastv1.FunctionTime{{OperatorUid: "in", Function: odd, MsPerSecond: 900}},
+				HotKeys: []*holdfastv1.HotKey{{Key: []byte(odd)}}}}},
 		Reason: failure, Exceptions: []*holdfastv1.ExceptionRecord{{Error: failure}}, WaitsFor: odd,
 		Sinks:       []*holdfastv1.SinkDescription{{Id: "s", Topics: []string{odd}, Problem: failure}},
+		Processes:   []*holdfastv1.Process{{ProcessId: odd, Host: odd, Release: odd, Client: odd}},
 		Generations: []*holdfastv1.Generation{{Number: 1, Difference: odd}},
 		Totals:      []*holdfastv1.OperatorTotals{{OperatorUid: odd, Late: 12, Notices: []*holdfastv1.Notice{{Kind: "late", Text: odd}}}},
 	}
@@ -133,6 +136,10 @@ func startRig(t *testing.T) *rig {
 		"JobService/Describe":           &holdfastv1.DescribeResponse{Job: job},
 		"JobService/ListCheckpoints":    &holdfastv1.ListCheckpointsResponse{Checkpoints: []*holdfastv1.Checkpoint{checkpoint}},
 		"JobService/DescribeCheckpoint": &holdfastv1.DescribeCheckpointResponse{Checkpoint: checkpoint},
+		"JobService/ReadHistory":        &holdfastv1.ReadHistoryResponse{Samples: []*sample{{}}, Events: []*holdfastv1.JobEvent{{Text: "event " + odd, Exception: job.Exceptions[0]}}},
+		"JobService/ListMetrics":        &holdfastv1.ListMetricsResponse{Truncated: true, Metrics: []*holdfastv1.JobMetric{{Total: &holdfastv1.Metric{Group: "group", Name: odd, Value: &holdfastv1.Metric_Gauge{Gauge: math.NaN()}}}}},
+		"JobService/ReadLogs":           &holdfastv1.ReadLogsResponse{SilentNodes: []string{"n2"}, Lines: []*holdfastv1.LogLine{{Level: odd, Text: "\x1b" + odd}}},
+		"JobService/Peek":               &holdfastv1.PeekResponse{Notes: []string{odd}, Late: []*holdfastv1.RecordSample{{Key: odd, Value: "value " + odd, Detail: odd}}},
 		"StateService/Scan":             &holdfastv1.ScanResponse{Entries: []*holdfastv1.StateEntry{{Key: []byte(odd), Value: []byte(odd), Found: true}}},
 		"ClusterService/Describe":       &holdfastv1.ClusterServiceDescribeResponse{Members: []*holdfastv1.Member{{Name: odd}}},
 	}}

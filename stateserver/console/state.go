@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
@@ -25,8 +24,8 @@ func ofState(tab string, fill func(*reader, *page) error) loader {
 			p.add(block{Title: "State", Note: "The job has no state."})
 			return nil
 		}
-		if !j.may(access.ReadState) {
-			return refusal(http.StatusForbidden, "You may not read the state of this job: that needs the role read-state for it.")
+		if err := j.mayRead("state"); err != nil {
+			return err
 		}
 		i := slices.IndexFunc(states, func(s state) bool { return s.id() == j.query("state") || j.query("state") == "" && !s.HasTimers() })
 		if i < 0 && j.query("state") != "" {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -16,6 +17,20 @@ func dropped(s *holdfastv1.JobSummary) cell {
 		return number(all)
 	}
 	return cell{Text: count(all), Tone: warn, Note: coordinator.DropReasons(s.GetLate(), s.GetSkipped(), s.GetDeadLettered())}
+}
+
+// totalRead says how many records the sources have read, as the end of a note.
+func (j *job) totalRead() string {
+	var read uint64
+	for _, t := range j.GetTotals() {
+		if j.chains.Operator(t.GetOperatorUid()).GetSource() != nil {
+			read += t.GetRecordsIn()
+		}
+	}
+	if read == 0 {
+		return ""
+	}
+	return ", " + count(read) + " in total"
 }
 
 // droppedTile also says where.
@@ -37,7 +52,11 @@ func (j *job) droppedTile() fact {
 func (j *job) operatorNotices() (out []notice) {
 	for _, t := range j.GetTotals() {
 		for _, n := range t.GetNotices() {
-			out = append(out, notice{Tone: warn, Text: fmt.Sprintf("%s: %s", plain(t.GetOperatorUid()), lines(n.GetText()))})
+			found := notice{Tone: warn, Text: fmt.Sprintf("%s: %s", plain(t.GetOperatorUid()), lines(n.GetText()))}
+			if (n.GetKind() == "late" || n.GetKind() == "failed") && j.may(access.ReadState) {
+				found.Link = link{Text: "Show the records", Path: j.recordsPath(t.GetOperatorUid())}
+			}
+			out = append(out, found)
 		}
 	}
 	return out
@@ -59,8 +78,11 @@ func (j *job) lateIn(c *jobview.Chain) (late uint64) {
 func (j *job) totalsTable() *table {
 	t := newTable("Totals since the job began", "", "*Operator", "#Records in", "#Records out", "#Late", "#To a late output", "#Skipped", "#Dead-lettered", "#Revised")
 	for _, v := range j.GetTotals() {
+		if j.isHelper(v.GetOperatorUid()) && v.GetLate()+v.GetSkipped()+v.GetDeadLettered() == 0 {
+			continue
+		}
 		t.add(code(v.GetOperatorUid()), number(v.GetRecordsIn()), number(v.GetRecordsOut()), id(v.GetLate()), id(v.GetLateEmitted()),
 			id(v.GetSkipped()), id(v.GetDeadLettered()), id(v.GetRevised()))
 	}
-	return t
+	return t.compact()
 }

@@ -10,7 +10,7 @@ const { chromium } = require("playwright-core");
 async function main() {
   const browser = await chromium.launch({
     executablePath: process.argv[2],
-    args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
+    args: ["--disable-gpu", "--disable-lcd-text", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
   });
   // The certificates are those of the test's own authority.
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ignoreHTTPSErrors: true });
@@ -62,8 +62,10 @@ async function main() {
       await page.setViewportSize({ width, height: 800 });
       await page.emulateMedia({ colorScheme });
     },
-    async photograph(path) {
-      await page.screenshot({ path, fullPage: true });
+    // photograph takes the page down to the end of an element.
+    async photograph(path, last = "body") {
+      const height = await page.locator(last).evaluate((e) => Math.ceil(e.getBoundingClientRect().bottom + scrollY) + 8);
+      await page.screenshot({ path, fullPage: true, clip: { x: 0, y: 0, width: page.viewportSize().width, height } });
     },
     // inspect lists what is wrong with the page as it is shown.
     async inspect() {

@@ -52,30 +52,39 @@ type rig struct {
 
 func startRig(t *testing.T, o harness.Options) *rig {
 	t.Helper()
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, "payments", "balances", "words", "echoes", "other"))
+	if o.Flags == nil {
+		o.Flags = []string{"--console-listen", "127.0.0.1:0"}
+	}
+	r := startBroker(t, "payments", "balances", "words", "echoes", "other")
+	r.Cluster = harness.Processes(t, o)
+	return r
+}
+
+// startBroker returns a rig that has no nodes yet.
+func startBroker(t *testing.T, topics ...string) *rig {
+	t.Helper()
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, topics...))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...))
 	require.NoError(t, err)
 	t.Cleanup(producer.Close)
-	if o.Flags == nil {
-		o.Flags = []string{"--console-listen", "127.0.0.1:0"}
-	}
-	return &rig{Cluster: harness.Processes(t, o), t: t, broker: broker, producer: producer, brokers: kafka.Properties{"bootstrap.servers": broker.ListenAddrs()[0]}}
+	return &rig{t: t, broker: broker, producer: producer, brokers: kafka.Properties{"bootstrap.servers": broker.ListenAddrs()[0]}}
 }
 
 // console returns the address of a node's.
-func (r *rig) console(node int) string {
+func (r *rig) console(node int) string { return r.address(node, "console_address") }
+
+// address returns the URL of a port of a node, by its name in daemon.json.
+func (r *rig) address(node int, name string) string {
 	r.t.Helper()
-	var f struct {
-		Address string `json:"console_address"`
-	}
+	var f map[string]any
 	raw, err := os.ReadFile(filepath.Join(r.Node(node).DataDir, "daemon.json"))
 	require.NoError(r.t, errors.Join(err, json.Unmarshal(raw, &f)))
 	if r.Security() != nil {
-		return "https://" + f.Address
+		return fmt.Sprint("https://", f[name])
 	}
-	return "http://" + f.Address
+	return fmt.Sprint("http://", f[name])
 }
 
 func (r *rig) produce(topic string, values ...string) {
@@ -109,8 +118,21 @@ func (r *rig) run(name string, build func(*holdfast.StreamExecutionEnvironment))
 	r.WaitCheckpoint(name, 0)
 }
 
+// runPython runs a program of testdata until the test ends, and waits until its job runs.
+func (r *rig) runPython(job, file string) *harness.Operator {
+	root := harness.ModuleRoot(r.t)
+	args := []string{filepath.Join(root, "integration/e2e/console/testdata", file), r.brokers["bootstrap.servers"]}
+	program := harness.StartProgram(r.t, filepath.Join(root, "build/venv-python/bin/python"), args, r.Addresses(), "PYTHONPATH="+filepath.Join(root, "clients/python"))
+	r.WaitStatus(job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	return program
+}
+
+func (r *rig) source(topic string) *kafka.Source {
+	return kafka.NewSource(topic, kafka.Properties{"bootstrap.servers": r.brokers["bootstrap.servers"], "auto.offset.reset": "earliest"})
+}
+
 func (r *rig) read(env *holdfast.StreamExecutionEnvironment, topic string) *holdfast.DataStream[string] {
-	return holdfast.FromSource(env, topic, kafka.NewSource(topic, kafka.Properties{"bootstrap.servers": r.brokers["bootstrap.servers"], "auto.offset.reset": "earliest"}), holdfast.SimpleStringSchema)
+	return holdfast.FromSource(env, topic, r.source(topic), holdfast.SimpleStringSchema)
 }
 
 func (r *rig) write(s *holdfast.DataStream[string], topic string) {

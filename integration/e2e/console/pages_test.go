@@ -38,7 +38,7 @@ func TestConsole_PagesWhileTheLeaderIsKilled(t *testing.T) {
 	b.inspect("ended")
 
 	b.click("Jobs", "payments")
-	b.shows("The slowest operator is enrich", "behind", "Records read a second")
+	b.shows("The slowest function is enrich", "behind", "Records read a second")
 	b.until(".tag.bad", "the edge on which the source waits", func(text string) bool {
 		return strings.HasPrefix(text, "REBALANCE") && strings.Contains(text, "/swaits")
 	})
@@ -96,11 +96,11 @@ func TestConsole_PagesWhileTheLeaderIsKilled(t *testing.T) {
 	b.click("State")
 	b.do("choose", "State", "totals / windows")
 	b.click("Show")
-	b.shows("key-")
+	b.shows("key-", "start\tend\tcount")
 	b.inspect("windows")
 	b.do("choose", "State", `totals / \$event-time`)
 	b.click("Show")
-	b.shows("Fires at", "key-")
+	b.shows("Fires at", "key-", "the watermark, to close a window")
 	b.inspect("timers")
 	b.do("click", "Configuration", ".tabs")
 	b.shows(markup, quotes, "exponential-delay")

@@ -1,0 +1,98 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// leastChartMs is the shortest time that a chart covers.
+	leastChartMs = 60_000
+	// missedSteps is how many samples in a row may be missing before the line of a chart is broken.
+	missedSteps = 2
+)
+
+type sample = holdfastv1.JobSample
+
+// figures are the charts of a job. value returns nil if the figure is unknown. For the first sample, before is that sample too.
+var figures = []struct {
+	title  string
+	format func(float64) string
+	value  func(before, s *sample) *float64
+}{
+	{"Records read a second", short, func(_, s *sample) *float64 { return s.RecordsPerSecond }},
+	{"Lag in records", short, func(_, s *sample) *float64 { return scaled(s.Lag, 1) }},
+	{"Records dropped", short, func(before, s *sample) *float64 { return new(float64(s.Dropped - min(before.Dropped, s.Dropped))) }},
+	{"Event time lag in seconds", short, func(_, s *sample) *float64 { return scaled(s.EventTimeLagMs, 1000) }},
+	{"Busiest subtask", share, func(_, s *sample) *float64 { return scaled(s.BusyMsPerSecond, 10) }},
+	{"Highest back-pressure", share, func(_, s *sample) *float64 { return scaled(s.BackpressuredMsPerSecond, 10) }},
+}
+
+func scaled[T integer](n *T, unit float64) *float64 {
+	if n == nil {
+		return nil
+	}
+	return new(float64(*n) / unit)
+}
+
+func share(percentage float64) string { return short(percentage) + " %" }
+
+// history returns the charts and the timeline of the job. The rest of its page is worth showing without them.
+func (j *job) history() (charts, timeline block) {
+	h, err := ask(j.visit, j.jobs.ReadHistory, &holdfastv1.ReadHistoryRequest{Job: j.id()})
+	charts = block{Title: "The last hour", Charts: historyCharts(h), Note: "Vertical lines mark the events of the timeline."}
+	if err != nil {
+		charts.Note = explain(err).sentence
+	} else if len(charts.Charts) == 0 {
+		charts.Note = "The nodes have no figures of this job from the last hour."
+	}
+	return charts, j.timeline(h.GetEvents())
+}
+
+func historyCharts(h *holdfastv1.ReadHistoryResponse) (charts []*chart) {
+	samples := h.GetSamples()
+	if len(samples) == 0 {
+		return nil
+	}
+	to := samples[len(samples)-1].TimeMs
+	axis := timeAxis{min(samples[0].TimeMs, to-leastChartMs), to}
+	var events []event
+	for _, e := range h.Events {
+		if e.TimeMs >= axis.from && e.TimeMs <= axis.to {
+			events = append(events, event{axis.x(e.TimeMs), clock(e.TimeMs) + " " + plain(cut(e.Text, 100)), eventBadge(e).Tone})
+		}
+	}
+	for _, f := range figures {
+		var points []point
+		for i, s := range samples {
+			if v := f.value(samples[max(i-1, 0)], s); v != nil {
+				points = append(points, point{at: s.TimeMs, value: *v})
+			}
+		}
+		if len(points) > 0 {
+			c := lineChart(f.title, points, axis, (missedSteps+1)*int64(h.StepMs), f.format)
+			c.Events, charts = events, append(charts, c)
+		}
+	}
+	return charts
+}
+
+func eventBadge(e *holdfastv1.JobEvent) cell { return badge(word(e.GetKind(), "JOB_EVENT_KIND_")) }
+
+// timeline lists the newest events, or all of them if the address asks for that.
+func (j *job) timeline(events []*holdfastv1.JobEvent) block {
+	const newest = 10
+	b := newTable("Timeline", "No event is known.", "Time", "Event", "*What happened").card()
+	if len(events) > newest && j.query("events") != "all" {
+		b.Links = []link{{Text: fmt.Sprintf("Show all %d events", len(events)), Path: j.path + "?events=all"}}
+		events = events[len(events)-newest:]
+	}
+	for _, e := range slices.Backward(events) {
+		cause, _, _ := strings.Cut(strings.TrimSpace(e.GetException().GetError().GetMessage()), "\n")
+		b.Table.add(text(moment(e.TimeMs)), eventBadge(e), text(lines(e.Text)).noted(lines(cut(cause, 300))))
+	}
+	return b
+}
