@@ -290,7 +290,7 @@ func newBox(j *job, c *jobview.Chain) box {
 	case c.Lag != nil:
 		b.Last = "lag " + count(*c.Lag)
 	case c.Watermark != nil:
-		b.Last = "watermark " + behind(*c.Watermark)
+		b.Last = "time " + behind(*c.Watermark)
 	case c.In != nil:
 		b.Last = short(*c.In) + " records/s"
 	}

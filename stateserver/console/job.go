@@ -138,10 +138,18 @@ func (j *job) notices() (out []notice) {
 func jobPage(j *job, p *page) error {
 	charts, timeline := j.history()
 	p.add(block{Tiles: j.tiles()})
-	if findings := append(j.bottleneck(), j.operatorNotices()...); len(findings) > 0 {
+	findings, notices := j.bottleneck(), j.noticeTable()
+	if n := len(notices.Rows); n > 0 {
+		findings = append(findings, notice{Tone: warn, Text: "The operators have " + plural(n, "notice") + " about the job's results.", Link: link{Text: "Go to the notices", Path: "#notices"}})
+	}
+	if len(findings) > 0 {
 		p.add(block{Notices: findings})
 	}
-	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)}, charts, j.chainTable().card())
+	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)}, charts)
+	if len(notices.Rows) > 0 {
+		p.add(block{Title: notices.Name, Anchor: "notices", Table: notices})
+	}
+	p.add(j.chainTable().card())
 	if len(j.GetTotals()) > 0 {
 		p.add(j.totalsTable().card())
 	}
@@ -166,7 +174,11 @@ func (j *job) tiles() []fact {
 		tiles = slices.Insert(tiles, 1, j.droppedTile())
 	}
 	if all.Watermark != nil {
-		tiles = append(tiles, fact{"Event time", text(behind(*all.Watermark)).noted(j.heldBack(all.HeldBackBy))})
+		tile := text(behind(*all.Watermark)).noted(j.heldBack(all.HeldBackBy))
+		if lag, isBehind := strings.CutSuffix(tile.Text, " behind"); isBehind { // a tile has room for one line
+			tile = text(lag).noted("behind, " + tile.Note)
+		}
+		tiles = append(tiles, fact{"Event time", tile})
 	}
 	return tiles
 }

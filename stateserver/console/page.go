@@ -61,8 +61,10 @@ type link struct {
 // block is a card. What it has is shown in the order of the fields.
 type block struct {
 	Title string
-	Badge cell
-	Text  string
+	// Anchor lets links lead to the card.
+	Anchor string
+	Badge  cell
+	Text   string
 	// Tiles and Notices each stand alone, in place of a card.
 	Tiles   []fact
 	Notices []notice

@@ -133,10 +133,7 @@ func statePage(r *reader, p *page) error {
 	}
 	b := block{Title: plain(r.declared.uid()) + " / " + plain(r.declared.name()), Text: fmt.Sprintf("From %s: %s.", o, r.declared.declaration())}
 	rows, others := r.entryTables(entries)
-	if b.Table = cmp.Or(rows, others); rows != nil && len(others.Rows) > 0 {
-		others.Name = "Other keys"
-		defer p.add(others.card())
-	}
+	b.Table = cmp.Or(rows, others)
 	if key != "" {
 		b.Table.Empty = fmt.Sprintf("The key “%s”, read as %s, has no value.", plain(cut(key, 200)), r.declared.TypedAs())
 	}
@@ -148,6 +145,9 @@ func statePage(r *reader, p *page) error {
 	}
 	b.Links = append(b.Links, link{Text: "Export as CSV", Path: r.address("/export", "format", "csv")}, link{Text: "Export as JSON", Path: r.address("/export", "format", "json")})
 	p.add(b)
+	if rows != nil && len(others.Rows) > 0 {
+		p.add(block{Title: "Other keys", Table: others})
+	}
 	return nil
 }
 
@@ -176,7 +176,7 @@ func (r *reader) entryTables(entries []*holdfastv1.StateEntry) (rows, others *ta
 
 // rowTable returns an empty table with the columns of a row. All rows of a state have the same columns.
 func rowTable(row values.Map) *table {
-	t := newTable("Entries", "", "*Key")
+	t := newTable("Entries", "", "*key")
 	for _, field := range values.Columns(row) {
 		c := column{Name: values.Text(field.Key), Class: "wide"}
 		if _, isTime := field.Value.(values.Time); isTime {

@@ -34,7 +34,7 @@ func (s state) declaration() string {
 	case s.OperatorState != nil:
 		kind, keys = "operator state ("+lowerWord(s.OperatorState.GetMode(), "OPERATOR_STATE_MODE_")+")", s.KeyType
 	case s.Operator.GetDefinition() != nil:
-		return "state of " + definition(s.Operator.Definition)
+		return definition(s.Operator.Definition)
 	}
 	if keys != "" {
 		keys += " to "

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -48,18 +47,19 @@ func (j *job) droppedTile() fact {
 	return fact{"Dropped records", tile.noted(strings.Join(places, "; "))}
 }
 
-// operatorNotices returns what the operators have noticed about the results.
-func (j *job) operatorNotices() (out []notice) {
-	for _, t := range j.GetTotals() {
-		for _, n := range t.GetNotices() {
-			found := notice{Tone: warn, Text: fmt.Sprintf("%s: %s", plain(t.GetOperatorUid()), lines(n.GetText()))}
+// noticeTable lists what the operators have noticed about the results.
+func (j *job) noticeTable() *table {
+	t := newTable("Notices", "", "Operator", "*Notice", "Records")
+	for _, v := range j.GetTotals() {
+		for _, n := range v.GetNotices() {
+			records := text("")
 			if (n.GetKind() == "late" || n.GetKind() == "failed") && j.may(access.ReadState) {
-				found.Link = link{Text: "Show the records", Path: j.recordsPath(t.GetOperatorUid())}
+				records = cell{Text: "Show " + n.GetKind() + " records", Path: j.recordsPath(v.GetOperatorUid())}
 			}
-			out = append(out, found)
+			t.add(code(v.GetOperatorUid()), text(lines(n.GetText())), records)
 		}
 	}
-	return out
+	return t.compact()
 }
 
 // lateIn counts the late records of a chain. A program whose library keeps no totals counts since its attempts began.

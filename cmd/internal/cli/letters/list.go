@@ -57,7 +57,7 @@ func (a *Commands) listCommand() *cobra.Command {
 		Use: "list JOB", Short: "List the dead letters of a job",
 		Long: `Reads the job's dead-letter topics from Kafka. The status of a letter says what a replay
 would do with it. -o json prints all letters in full, one on each line.`,
-		Example: "  holdfast dead-letters list shop\n  holdfast dead-letters list shop --operator risk -o json",
+		Example: "  holdfast dead-letters list shop\n  holdfast dead-letters list shop --operator parse -o json",
 	}
 	all := cmd.Flags().BoolP("all", "a", false, "also list the letters that have been replayed")
 	limit := cmd.Flags().Uint32("limit", 50, "the most rows of the table; all letters are counted")

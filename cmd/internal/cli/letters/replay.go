@@ -20,7 +20,7 @@ to repeat. Other readers of the topic also get the copy, unless you use --to. A 
 its timestamp, and is late for a window that has been given up.
 
 The exit code is 1 if letters are held; the output says why.`,
-		Example: "  holdfast dead-letters replay shop\n  holdfast dead-letters replay shop --operator risk --to orders-retry",
+		Example: "  holdfast dead-letters replay shop\n  holdfast dead-letters replay shop --operator parse --to orders-retry",
 	}
 	cmd.Flags().StringVar(&o.To, "to", "", "write to this `topic`, which the job must read, instead of each record's own")
 	cmd.Flags().BoolVar(&o.AcceptRepeated, "accept-repeated", false, "also replay records that an earlier operator may have processed already")

@@ -45,7 +45,7 @@ class RiskCheck(holdfast.MapFunction):
         if not order.country:
             log.warning("customer %d is <b>unknown</b>", order.customer)
             raise LookupError(f"customer {order.customer} has no country")
-        time.sleep(0.04)
+        time.sleep(0.03)
         self.checks.inc()
         self.amounts.update(float(order.amount))
         return order
