@@ -14,10 +14,12 @@ import (
 )
 
 const (
-	// Step is the time between two frames, and Length how long they are kept.
-	Step, Length = 5 * time.Second, time.Hour
+	// Step is the time between two frames.
+	Step = 5 * time.Second
+	// retention is how long a frame is kept.
+	retention = time.Hour
 	// maxSamples is an hour of 1,000 jobs.
-	maxSamples = 1000 * int(Length/Step)
+	maxSamples = 1000 * int(retention/Step)
 	// copySamples is the number of samples at which an answer to another voter ends.
 	copySamples = 5000
 )
@@ -58,7 +60,7 @@ func (s *Store) add(from *internalv1.HistoryFrame, now time.Time) {
 		}
 		s.frames, s.samples = slices.Insert(s.frames, at, f), s.samples+len(f.jobs)
 	}
-	for len(s.frames) > 0 && (s.samples > maxSamples || s.frames[0].timeMs <= now.Add(-Length).UnixMilli()) {
+	for len(s.frames) > 0 && (s.samples > maxSamples || s.frames[0].timeMs <= now.Add(-retention).UnixMilli()) {
 		s.samples -= len(s.frames[0].jobs)
 		s.frames = slices.Delete(s.frames, 0, 1)
 	}
