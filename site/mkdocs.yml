@@ -67,6 +67,7 @@ nav:
       - Run it:
           - docs/production.md
           - docs/console.md
+          - docs/observing.md
           - docs/releases.md
           - docs/savepoints.md
           - docs/large-state.md
