@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
+	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
 type stateSizeView struct {
@@ -131,9 +131,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 	}
 	keyTypes := map[string]string{}
 	for _, o := range d.GetSpec().GetOperators() {
-		for _, in := range o.GetInputs() {
-			keyTypes[o.GetUid()] = cmp.Or(keyTypes[o.GetUid()], in.GetKeyType())
-		}
+		keyTypes[o.GetUid()] = values.KeyTypeOf(o, d.GetKeyTypes())
 		ov := operatorView{
 			UID: o.GetUid(), Name: o.GetName(), Parallelism: o.GetParallelism(),
 			Connector: o.GetSource().GetConnector(), Topics: o.GetSource().GetTopics(), TopicPattern: o.GetSource().GetTopicPattern(),
