@@ -61,7 +61,7 @@ func TestConsole_Actions(t *testing.T) {
 	b.inspect("rescale")
 	b.do("fill", "Parallelism", "2")
 	b.click("Rescale the job")
-	b.shows("The new parallelism was accepted.", "× 2", "RUNNING")
+	b.shows("The new parallelism was accepted.", "× 2", "RUNNING", "Rescaled from 1 to 4 subtasks")
 	r.WaitJob("words", "four subtasks", func(d *holdfastv1.JobDescription) error {
 		if n := d.GetSummary().GetSubtasksRunning(); n != 4 {
 			return fmt.Errorf("%d run", n)
@@ -147,7 +147,7 @@ func TestConsole_AnswersSinks(t *testing.T) {
 	b.inspect("sink-asks")
 	b.click("Decide")
 	b.inspect("resolve")
-	b.do("tick", "not in the topics")
+	b.do("tick", "not in the target")
 	b.click("Take this decision")
 	b.shows("The decision was taken.", "PUBLISHING")
 	published("other", 7)
