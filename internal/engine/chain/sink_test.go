@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 )
 
 type lastRecord struct{ sink.Record }
@@ -24,7 +25,7 @@ func TestSinkTo_RecordsHaveTheTimeOfTheirValues(t *testing.T) {
 		"none before 1970":    {text, -1, time.Time{}},
 	} {
 		out := &lastRecord{}
-		k := &serializing[string]{serialize: c.serialize, room: []byte{}, out: out, here: Place{Task: &Task{}}, time: func() int64 { return c.at }}
+		k := &serializing[string]{tap: new(probe.Tap), serialize: c.serialize, room: []byte{}, out: out, here: Place{Task: &Task{}}, time: func() int64 { return c.at }}
 		if err := k.add("v"); err != nil || !out.Timestamp.Equal(c.want) {
 			t.Errorf("%s: %v, want %v; %v", name, out.Timestamp, c.want, err)
 		}

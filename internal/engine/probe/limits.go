@@ -10,13 +10,15 @@ import (
 // The limits of rule 18.2. Clients keep them, and hosts enforce them.
 const (
 	// MaxMetrics and MaxFunctions are for one subtask.
-	MaxMetrics, MaxFunctions = 200, 100
+	MaxMetrics   = 200
+	MaxFunctions = 100
 	// MaxNameBytes is for the name of a metric, of its group, and of a function.
 	MaxNameBytes = 128
 	// MaxBounds is for the buckets of a histogram.
 	MaxBounds = 64
 	// MaxTextBytes is for each text of a sample, and MaxLineBytes for a log line.
-	MaxTextBytes, MaxLineBytes = 1 << 10, 4 << 10
+	MaxTextBytes = 1 << 10
+	MaxLineBytes = 4 << 10
 )
 
 // TooManyMetrics explains why metrics are missing.
