@@ -20,6 +20,8 @@ func down(m any) *holdfastv1.HostMessage {
 		out.Message = m
 	case *holdfastv1.HostMessage_Barrier:
 		out.Message = m
+	case *holdfastv1.HostMessage_Peek:
+		out.Message = m
 	default:
 		panic(fmt.Sprintf("%T is not sent by this function", m))
 	}

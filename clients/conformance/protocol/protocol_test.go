@@ -18,7 +18,7 @@ type scenario struct {
 func (s scenario) title() string { return s.rule + " " + s.name }
 
 // scenarios are all, by the chapters of the page.
-var scenarios = slices.Concat(submits, streams, messages, discoveries, assignments, states, checkpoints, resumes, ends, sinks, edges, times, elsewhere, golden, faults)
+var scenarios = slices.Concat(submits, streams, messages, discoveries, assignments, states, checkpoints, resumes, ends, sinks, edges, times, reports, elsewhere, golden, faults)
 
 func TestProtocol(t *testing.T) {
 	for _, l := range chosen(t) {

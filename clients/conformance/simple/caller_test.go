@@ -51,6 +51,9 @@ func (r *rig) receive(m *simplev1.RunRequest) {
 	switch {
 	case size > mostUpWithState, size > mostUp && len(part.GetChanges()) == 0:
 		r.fail("S1", "a message has %d bytes, and at most %d are allowed", size, mostUp)
+	case m.GetReport() != nil && r.wantsReports:
+		r.reported = append(r.reported, m.GetReport().GetFunctions()...)
+		return
 	case part == nil:
 		r.fail("S1", "after the plan a stream has Answer, Heartbeat and Stop, and this is %.300v", m)
 	case a == nil:
@@ -61,6 +64,7 @@ func (r *rig) receive(m *simplev1.RunRequest) {
 		r.reply(part.GetRead())
 		return
 	}
+	r.samples = append(r.samples, part.GetSamples()...)
 	a.parts, a.whole = append(a.parts, part), !part.GetMore()
 }
 
@@ -76,7 +80,7 @@ func (r *rig) note(way string, m proto.Message, size int) {
 func (r *rig) ask(step int, c *simplev1.Call) *answer {
 	r.ids += 3 // no numbers that a client could guess
 	c.Id, c.Step, c.Instance = r.ids, uint32(step), r.instances[step]
-	c.Round = r.round
+	c.Round, c.Peeks = r.round, r.peeks
 	a := &answer{}
 	r.answers[c.Id] = a
 	r.note("down", c, proto.Size(c))

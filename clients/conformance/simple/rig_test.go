@@ -34,6 +34,12 @@ type rig struct {
 	rule string // that the scenario is about
 	lang conformance.Language
 
+	// peeks go into each call, and samples come back. reported has the answers to ReportWanted.
+	peeks        map[string]uint32
+	samples      []*simplev1.Sample
+	wantsReports bool
+	reported     []*simplev1.FunctionReport
+
 	node   *node
 	op     *conformance.Process
 	stream *stream

@@ -18,7 +18,7 @@ type scenario struct {
 func (s scenario) title() string { return s.rule + " " + s.name }
 
 // scenarios are all, by the chapters of the page.
-var scenarios = slices.Concat(connecting, streams, calls, kinds(), steps)
+var scenarios = slices.Concat(connecting, streams, calls, kinds(), steps, reports)
 
 func TestSimple(t *testing.T) {
 	for _, l := range chosen(t) {
