@@ -144,7 +144,7 @@ func TestObserving_RunningJob(t *testing.T) {
 
 		r.want("peek JOB enrich -n 2 --wait 1m", `^(emitted .*event time.*\n  order \d+ enriched\n){2}($|failed|holdfast:)`)
 		r.want("peek JOB risk -n 1", `emitted .*\n  order \d+ enriched checked\n`)
-		r.want("peek JOB newest -n 1", `emitted .*\n.*order \d+ enriched checked`, `late .*key all\n.*order \d*[49]9 enriched checked.*\n.*offset.*the watermark was`)
+		r.want("peek JOB newest -n 2", `^(emitted .*\n  [^[].* \d+ enriched checked.*\n){2}`, `late .*key all\n.*order \d*[49]9 enriched checked.*\n.*offset.*the watermark was`)
 		r.want("peek JOB parse --wait 0s", `^failed .*\n.*\n.*offset 13: .*unlucky`)
 		r.want("peek JOB riks", `no operator or function "riks"; it has .*risk`)
 		r.want("peek JOB risk -n 101", "limit must be at most 100")

@@ -103,6 +103,9 @@ public final class Node {
         if (operator != this) {
             owner = operator;
             emits = emitsForIt;
+            if (emits && input() != null && input().from.owner == operator) {
+                input().from.emits = false; // it only decodes for this node
+            }
         }
     }
 
