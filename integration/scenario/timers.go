@@ -58,9 +58,9 @@ func newTimersJob(t *testing.T, c *harness.Cluster, backend string, coPartitione
 // showsTimer looks for a timer on the command line.
 func showsTimer(t *testing.T, c *harness.Cluster, want keyedstate.Timer, of ...string) {
 	t.Helper()
-	row := regexp.MustCompile(fmt.Sprintf(`(?m)^%s\s+%s\s+%s\s*$`, time.UnixMilli(want.TimeMs).UTC().Format("2006-01-02T15:04:05.000Z"), want.Key, want.Name))
-	for _, command := range []string{"list", "scan"} {
-		if out := c.CommandLine().Must(append([]string{"state", command}, of...)...); !row.MatchString(out) {
+	row := fmt.Sprintf(`(?m)^%s\s+%s\s+%s\s*`, time.UnixMilli(want.TimeMs).UTC().Format("2006-01-02T15:04:05.000Z"), want.Key, want.Name)
+	for command, end := range map[string]string{"list": "the watermark$", "scan": "$"} {
+		if out := c.CommandLine().Must(append([]string{"state", command}, of...)...); !regexp.MustCompile(row + end).MatchString(out) {
 			t.Errorf("state %s %q prints %q", command, of, out)
 		}
 	}
