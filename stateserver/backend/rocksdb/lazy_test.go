@@ -148,7 +148,7 @@ func TestView_ReadsLittleForOneKey(t *testing.T) {
 func TestGet_DoesNotReadAhead(t *testing.T) {
 	c := newCheckpointed(t)
 	s := c.restore(newHost(t, t.TempDir()))
-	s.lookup.large, s.lookup.known = true, largeAgain
+	s.lookup = lookup{large: true, known: largeAgain} // one iterator reads all keys
 	maps.DeleteFunc(c.want, func(key, _ string) bool { return !strings.HasSuffix(key, "000") && !strings.HasSuffix(key, "500") })
 	require.NoError(t, c.read(s))
 	if read := c.files.read.Load(); read > int64(c.files.written)/2 {
