@@ -195,17 +195,22 @@ func TestForwarder_ContextEndsAProposalOnce(t *testing.T) {
 
 // stuckLink is a link to a leader that is stopped: a send waits until the link
 // is closed.
-type stuckLink struct{ fakeLink }
+type stuckLink struct {
+	fakeLink
+	sending chan struct{}
+}
 
 func (l *stuckLink) send(uint64, []byte) error {
+	close(l.sending)
 	<-l.gone
 	return fmt.Errorf("link is gone")
 }
 
 // A send that waits for a stopped leader ends when another one leads.
 func TestForwarder_StoppedLeaderHoldsNothingBack(t *testing.T) {
-	f := newForwarder(nil, make(chan struct{}), nil)
-	stuck := &stuckLink{fakeLink{gone: make(chan struct{})}}
+	changes := make(chan struct{}, 1)
+	f := newForwarder(nil, changes, nil)
+	stuck := &stuckLink{fakeLink{gone: make(chan struct{})}, make(chan struct{})}
 	next := &fakeLink{gone: make(chan struct{})}
 	next.commit = func(id uint64, _ []byte) { go f.settle(id, Answer{Result: &internalv1.CommandResult{}}) }
 	var leads atomic.Bool
@@ -226,7 +231,9 @@ func TestForwarder_StoppedLeaderHoldsNothingBack(t *testing.T) {
 	go f.run(ctx)
 	got := make(chan Answer, 1)
 	f.submit(ctx, nil, func(a Answer) { got <- a })
+	<-stuck.sending
 	leads.Store(true)
+	changes <- struct{}{}
 	select {
 	case a := <-got:
 		if a.Err != nil {
