@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
+	"github.com/holdfast-io/holdfast/internal/await"
 )
 
 // root is where the stores were written. Specifications of jobs name it, so they are opened there.
@@ -56,11 +57,11 @@ func claim(t *testing.T) {
 	for _, address := range []string{
 		hosts[0] + ":7070", hosts[0] + ":7080", hosts[1] + ":7070", hosts[1] + ":7080", hosts[2] + ":7070", hosts[2] + ":7080", broker,
 	} {
-		l, err := net.Listen("tcp", address)
-		if err != nil {
-			t.Fatalf("the stores of a release open at the addresses that they were written at, and one is taken: %v", err)
-		}
-		l.Close()
+		// A node that the last test has killed may still be closing its sockets.
+		await.Until(t, 10*time.Second, "the address "+address+", at which the stores were written, to be free", func() bool {
+			l, err := net.Listen("tcp", address)
+			return err == nil && l.Close() == nil
+		})
 	}
 	if err := os.RemoveAll(root); err != nil {
 		t.Fatal(err)
