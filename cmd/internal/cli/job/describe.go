@@ -80,6 +80,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	if v.Progress != "" {
 		a.WriteField(w, "progress", "%s", v.Progress)
 	}
+	a.writeSinkProblem(w, v.Sinks)
 	a.writeDropped(w, v)
 	a.writeNearLimits(w, v)
 	if v.Owner != "" {
@@ -145,6 +146,13 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	}
 	fmt.Fprintln(w)
 	return a.writeExceptions(w, v, failed)
+}
+
+// writeSinkProblem shows the first problem of a sink, since the job stays RUNNING while its output waits.
+func (a *Commands) writeSinkProblem(w io.Writer, sinks []view.Sink) {
+	if i := slices.IndexFunc(sinks, func(s view.Sink) bool { return s.Problem != nil }); i >= 0 {
+		a.WriteField(w, "problem", "sink %s: %s", sinks[i].Name(), view.Printable(sinks[i].Problem.Line()))
+	}
 }
 
 func descriptionTables(v descriptionView) []render.Table {

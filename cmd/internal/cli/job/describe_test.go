@@ -132,3 +132,13 @@ func TestWriteTransfers_ShowsProgress(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestDescribe_ShowsASinksProblemAboveTheTables(t *testing.T) {
+	v := descriptionView{Sinks: []view.Sink{{OperatorUID: "files"}, {OperatorUID: "totals", Problem: &view.Error{Reason: "EXTERNAL", Message: "rejected"}}}}
+	var b strings.Builder
+	a := &Commands{&core.App{Stdout: &b}}
+	require.NoError(t, a.writeDescription(&b, v))
+	if head, _, _ := strings.Cut(b.String(), "\n\n"); !strings.Contains(head, "sink totals/0: EXTERNAL: rejected") {
+		t.Errorf("no problem in\n%s", head)
+	}
+}
