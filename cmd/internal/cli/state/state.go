@@ -72,11 +72,10 @@ func (f *stateFlags) checkpointID() (uint64, error) {
 }
 
 func onlyState(where string, states []values.Decoder, uid, state string) (string, string, error) {
-	var fit, timers [][2]string
-	var all []string
+	var all, fit, timers [][2]string
 	for _, d := range states {
 		at := [2]string{d.Operator.GetUid(), d.Value.GetName()}
-		all = append(all, fmt.Sprintf("--uid %s --state %s", at[0], shellWord(at[1])))
+		all = append(all, at)
 		switch {
 		case uid != "" && uid != at[0] || state != "" && state != at[1]:
 		case d.HasTimers() && state == "":
@@ -94,10 +93,19 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 	case len(all) == 0:
 		return "", "", exit.Errorf(exit.NotFound, "%s has no state", where)
 	case len(fit) == 0:
-		return "", "", exit.Errorf(exit.NotFound, "no such state in %s; it has %s", where, strings.Join(all, ", "))
+		return "", "", exit.Errorf(exit.NotFound, "no such state in %s; it has %s", where, stateChoices(all, ", "))
 	default:
-		return "", "", exit.Errorf(exit.Usage, "%s has several states; choose %s", where, strings.Join(all, ", or "))
+		return "", "", exit.Errorf(exit.Usage, "%s has several states; choose %s", where, stateChoices(fit, ", or "))
 	}
+}
+
+// stateChoices lists the flags that select each pair of a uid and a state's name.
+func stateChoices(states [][2]string, separator string) string {
+	choices := make([]string, len(states))
+	for i, at := range states {
+		choices[i] = fmt.Sprintf("--uid %s --state %s", at[0], shellWord(at[1]))
+	}
+	return strings.Join(choices, separator)
 }
 
 // State returns `holdfast state`.
