@@ -192,6 +192,20 @@ func (t *heldTime) tell() {
 	}
 }
 
+// wake is called before output goes to an edge, and tells the receivers that a source is no longer idle. SourceTimes follows the output,
+// so a slow receiver would otherwise ignore this source until it had worked through those records. Output that comes while a watermark is
+// under way is taken for that of timers, which end no silence.
+func (t *heldTime) wake() {
+	if t == nil || t.source == nil || !t.passed.Idle || len(t.underWay) > 0 || t.strategy.GetFollowsSink() != "" {
+		return
+	}
+	t.source.Wake(t.x.node.Now())
+	t.passed.Idle, t.passed.Settled = false, false
+	t.told, t.busy = t.passed, true
+	t.x.hold.edges.port.WatermarkPassed(t.passed)
+	t.tell()
+}
+
 // pushWatermark sends the client a watermark.
 func (t *heldTime) pushWatermark(m watermark.Mark) {
 	t.told, t.underWay, t.cutAt = m, append(t.underWay, m), m.Before(t.cutAt)

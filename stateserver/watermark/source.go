@@ -105,6 +105,9 @@ func (s *Source) Told(i int, p Progress, now time.Time) {
 	x.newest, x.atEnd, s.loading = max(x.newest, p.Newest), p.AtEnd, false
 }
 
+// Wake ends a silence before the progress of the splits is known.
+func (s *Source) Wake(now time.Time) { s.woke = now }
+
 // idle reports whether no split has had anything for long enough.
 func (s *Source) idle(now time.Time) bool {
 	for i := range s.splits {

@@ -165,3 +165,19 @@ func TestSource_Properties(t *testing.T) {
 		}
 	})
 }
+
+func TestSource_IsIdleAgainIfNoProgressFollowsAWake(t *testing.T) {
+	now := time.UnixMilli(1_000_000)
+	s := NewSource(Strategy{Idle: 4 * time.Second}, Start)
+	s.Add()
+	s.Told(0, Progress{Newest: 100, Shown: 100, AtEnd: true}, now)
+	now = now.Add(time.Minute)
+	silent := s.Mark(now)
+	s.Wake(now)
+	if m := s.Mark(now); !silent.Idle || m.Idle || m.Time != silent.Time {
+		t.Errorf("%+v became %+v, want only the idleness to end", silent, m)
+	}
+	if m := s.Mark(now.Add(s.Next(now))); m != silent {
+		t.Errorf("at the next look: %+v, want %+v", m, silent)
+	}
+}
