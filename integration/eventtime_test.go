@@ -19,6 +19,10 @@ func TestEventTime_BadFramesEndOneStream(t *testing.T) {
 	scenario.BadTimes(t, harness.InProcess(t, harness.Options{}))
 }
 
+func TestEventTime_IdlenessEndsFirst(t *testing.T) {
+	scenario.IdlenessEndsFirst(t, harness.InProcess(t, harness.Options{}))
+}
+
 func TestEventTime_GoesThroughEdges(t *testing.T) {
 	c := harness.InProcess(t, harness.Options{})
 	f := harness.StartShuffler(c, harness.ShufflerConfig{Sources: 2, Counters: 3, CheckpointMs: 50, Spare: 1, Records: 3000, Watermarks: &holdfastv1.WatermarkStrategy{}})

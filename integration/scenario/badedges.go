@@ -45,23 +45,7 @@ func BadEdges(t *testing.T, c *harness.Cluster) {
 	for name, bad := range badEdges() {
 		t.Run(name, func(t *testing.T) {
 			j := newRawJob(t, c.For(t), node, harness.FlusherConfig{CheckpointMs: 3_600_000, Slots: 2, Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH})
-			var slots [4]*rawSlot
-			for i := range slots {
-				s, h := j.open(), j.hello()
-				h.AcceptsEdges = true
-				s.send(up(h))
-				if i == 0 {
-					s.await("the question for splits", func(m *holdfastv1.HostMessage) bool {
-						s.take(m)
-						return m.GetDiscoverSplits() != nil
-					})
-				}
-				slots[i] = s
-			}
-			for _, s := range slots {
-				s.await("an assignment", func(m *holdfastv1.HostMessage) bool { return s.take(m) })
-			}
-			for _, s := range slots {
+			for _, s := range j.shuffling() {
 				if len(s.assign.Inputs) == 0 == bad.source {
 					bad.send(s)
 					expectFailure(t, name, s.End(harness.Patience()), bad.want)
@@ -71,4 +55,24 @@ func BadEdges(t *testing.T, c *harness.Cluster) {
 			mustCancel(t, c, j.id)
 		})
 	}
+}
+
+// shuffling opens the streams of two sources and their two receivers, and waits for their assignments.
+func (j *rawJob) shuffling() (slots [4]*rawSlot) {
+	for i := range slots {
+		s, h := j.open(), j.hello()
+		h.AcceptsEdges, h.AcceptsTime = true, true
+		s.send(up(h))
+		if i == 0 {
+			s.await("the question for splits", func(m *holdfastv1.HostMessage) bool {
+				s.take(m)
+				return m.GetDiscoverSplits() != nil
+			})
+		}
+		slots[i] = s
+	}
+	for _, s := range slots {
+		s.await("an assignment", func(m *holdfastv1.HostMessage) bool { return s.take(m) })
+	}
+	return slots
 }
