@@ -15,7 +15,7 @@ import (
 // pageEntries is how many entries a page of the state browser has.
 const pageEntries = 50
 
-// ofState makes a page about the state that the address names, or else about the job's first one.
+// ofState makes a page about the state that the address names, or else about the job's first keyed state.
 func ofState(tab string, fill func(*reader, *page) error) loader {
 	return ofJob("state", func(j *job, p *page) error {
 		p.Live = false
@@ -27,7 +27,9 @@ func ofState(tab string, fill func(*reader, *page) error) loader {
 		if err := j.mayRead("state"); err != nil {
 			return err
 		}
-		i := slices.IndexFunc(states, func(s state) bool { return s.id() == j.query("state") || j.query("state") == "" && !s.HasTimers() })
+		i := slices.IndexFunc(states, func(s state) bool {
+			return s.id() == j.query("state") || j.query("state") == "" && !s.HasTimers() && s.OperatorState == nil
+		})
 		if i < 0 && j.query("state") != "" {
 			return refusal(http.StatusNotFound, "The job has no state “%s”.", plain(cut(j.query("state"), 300)))
 		}
