@@ -157,7 +157,9 @@ func (a *Commands) writeSinkProblem(w io.Writer, sinks []view.Sink) {
 
 func descriptionTables(v descriptionView) []render.Table {
 	operators := render.Table{Header: []string{"OPERATOR", "NAME", "PARALLELISM", "SOURCE", "STATES"}, Spare: []string{"NAME", "PARALLELISM"}}
+	readsFiles := map[string]bool{}
 	for _, o := range v.Operators {
+		readsFiles[o.UID] = o.Connector == "filesystem"
 		source := "-"
 		if o.Connector != "" {
 			source = o.Connector + " " + strings.Join(o.Topics, ",")
@@ -185,6 +187,9 @@ func descriptionTables(v descriptionView) []render.Table {
 			sizes.Add(name, z.Name, z.Entries, render.Bytes(z.Bytes), z.limit())
 		}
 		for _, p := range s.Positions {
+			if readsFiles[s.OperatorUID] && p.NextOffset == 0 { // a file source has a fixed number of splits, however few its files
+				continue
+			}
 			positions.Add(name, fmt.Sprintf("%s/%d", p.Topic, p.Partition), p.NextOffset, dashNil(p.HighWatermark), dashNil(p.Lag))
 		}
 	}
