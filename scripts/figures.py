@@ -222,7 +222,7 @@ def large_state() -> str:
         return ""
     changes = {"program": "a killed program", "host": "a killed host", "version": "a new version", "rescale": "a rescale"}
     columns: dict[str, dict[str, str]] = {}
-    for r in report["results"]:
+    for r in sorted(report["results"], key=lambda r: r["gb"]):
         cells = {f"no output after {what}": f"{number(r['pause_seconds'][c])} s" for c, what in changes.items() if c in r["pause_seconds"]}
         cells["records a second"] = number(r["records_per_second"])
         cells["records per core-second"] = number(r["records_per_core_second"])
