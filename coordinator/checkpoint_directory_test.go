@@ -109,7 +109,7 @@ func (f *family) checkpoint() {
 	}
 }
 
-// maybeInstallSnapshot sometimes continues on another node, and leaves this one behind.
+// maybeInstallSnapshot sometimes continues on another node, so that this one lags.
 func (f *family) maybeInstallSnapshot() *Machine {
 	if rapid.IntRange(0, 7).Draw(f.r, "snapshot") == 7 {
 		m, err := RestoreMachine(f.Keyed, f.M.Records())

@@ -25,7 +25,7 @@ const (
 	storageBytesPerSecond = 100e6
 )
 
-// distantStorage starts an empty S3 server behind a proxy that adds the delay and the limit of a network.
+// distantStorage starts an empty S3 server, and a proxy for it that adds the delay and the limit of a network.
 // It returns the proxy's URL and the line of downloads.
 func distantStorage(t *testing.T) (string, *line) {
 	script, dir := filepath.Join(harness.ModuleRoot(t), "integration/s3/s3.sh"), t.TempDir()

@@ -24,7 +24,7 @@ func (t *timeline) add(timeMs int64, kind holdfastv1.JobEventKind, format string
 	return e
 }
 
-// Timeline returns what has happened to a job, oldest first. records are those of all jobs with its name, in the order of their creation.
+// Timeline returns what has happened to a job, oldest first. records holds all jobs of that name, in the order of their creation.
 func Timeline(records []*internalv1.Job, samples []*holdfastv1.JobSample) []*holdfastv1.JobEvent {
 	var t timeline
 	replaced := map[string]*internalv1.Job{}

@@ -22,7 +22,7 @@ type Options struct {
 	To string
 	// AcceptRepeated also replays records that other operators may have processed already.
 	AcceptRepeated bool
-	// Properties are those of the Kafka client. If they are nil, only the brokers of the job's specification are used.
+	// Properties configure the Kafka client. If they are nil, only the brokers of the job's specification are used.
 	Properties map[string]string
 }
 

@@ -32,7 +32,7 @@ const (
 type shop struct {
 	*rig
 	program *harness.Operator
-	// behind is how far the clock of a node that starts now is behind.
+	// behind is the time by which the clock of a newly started node is set back.
 	behind atomic.Int64
 }
 

@@ -28,7 +28,7 @@ type Job struct {
 	CheckpointsHeld string `json:"checkpoints_held,omitempty"`
 	Generation      uint32 `json:"generation,omitempty"`
 	Release         string `json:"release,omitempty"`
-	// RecordsPerSecond and Lag are those of the sources. Only a list has them.
+	// RecordsPerSecond and Lag describe the sources. They are set only in a list of jobs.
 	RecordsPerSecond *float64 `json:"records_per_second,omitempty"`
 	Lag              *int64   `json:"lag,omitempty"`
 	Dropped
