@@ -15,6 +15,7 @@ import sys
 sys.dont_write_bytecode = True
 
 from runner import Runner
+from time_idleness import Idleness
 from time_table import Table
 from time_windows import Windows
 
@@ -28,6 +29,7 @@ CONFIGS = {
     'limit': (Windows, dict(splits=((0, 1, 1), (0, 2)), limit=1), 'the state has room for one closed window'),
     'late-output': (Windows, dict(splits=((0, 0, 1, 2),), late_output=True), 'the window has a late output'),
     'table': (Table, {}, 'a table join before a window, with a backlog on both sides at any restart'),
+    'idleness': (Idleness, {}, 'a source with timers falls silent and delivers again'),
 }
 
 MUTATIONS = {
@@ -45,6 +47,9 @@ MUTATIONS = {
     'first_start_only': ('table', 'T7: values wait for the table only while the watermark is at its beginning'),
     'loading_holds_nothing': ('table', 'T7: time moves while values wait for the table'),
     'table_moves_time': ('table', 'T7: a table that is read moves time while the stream is idle'),
+    'no_wake_under_way': ('idleness', 'T8: no output ends a silence while a watermark is under way'),
+    'outdated_idleness': ('idleness', 'T8: a watermark is forwarded as idle although records have overtaken it'),
+    'timers_wake': ('idleness', 'T8: the output of timers ends a silence'),
 }
 
 

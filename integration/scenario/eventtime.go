@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
-	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -70,42 +69,6 @@ func EventTime(t *testing.T, c *harness.Cluster) {
 	next.tells(true)
 	next.wantsTime(math.MaxInt64)
 	mustCancel(t, c, j.id)
-}
-
-// IdlenessEndsFirst checks that a receiver learns of the end of a silence before it gets the records that ended it.
-func IdlenessEndsFirst(t *testing.T, c *harness.Cluster) {
-	j := newRawJob(t, c, c.Followers()[0], harness.FlusherConfig{
-		CheckpointMs: 3_600_000, Slots: 2, Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH, Watermarks: &holdfastv1.WatermarkStrategy{IdleMs: 200},
-	})
-	var source, receiver *rawSlot
-	for _, s := range j.shuffling() {
-		s.keepAlive()
-		if group := keyedstate.KeyGroup([]byte("k"), s.assign.MaxParallelism); len(s.assign.Inputs) == 0 {
-			source = s
-			s.tells(false, &holdfastv1.SplitTime{MaxTimestampMs: new(int64(20_000)), AtEnd: true})
-			s.becomesIdle()
-		} else if s.assign.KeyGroupStart <= group && group < s.assign.KeyGroupEnd {
-			receiver = s
-		}
-	}
-	receiver.becomesIdle()
-	source.send(source.output(1, func(o *holdfastv1.SinkOutput) { o.SinkId, o.EdgeId = 0, 1 }))
-	first := receiver.await("the end of the silence", func(m *holdfastv1.HostMessage) bool { return m.GetWatermark() != nil || m.GetInput() != nil })
-	if w := first.GetWatermark(); w == nil || w.Idle {
-		t.Errorf("got %v, want an active watermark first", first)
-	}
-	mustCancel(t, c, j.id)
-}
-
-// becomesIdle passes watermarks on until one is idle.
-func (s *rawSlot) becomesIdle() {
-	s.await("an idle watermark", func(m *holdfastv1.HostMessage) bool {
-		w := m.GetWatermark()
-		if w != nil {
-			s.send(up(&holdfastv1.WatermarkPassed{FencingToken: w.FencingToken, TimeMs: w.TimeMs, Idle: w.Idle}))
-		}
-		return w.GetIdle()
-	})
 }
 
 // BadTimes sends frames that break section 15 of the protocol.

@@ -121,7 +121,7 @@ func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 		x.fail(failure.Violation("14.3", fmt.Sprintf("SinkOutput output_seq %d: edge id %d, but Assign.outputs is empty", f.OutputSeq, f.EdgeId)))
 		return false
 	}
-	x.hold.time.wake()
+	x.hold.time.wake(f.Batch)
 	if err := e.port.Emit(f.OutputSeq, f.EdgeId, f.Batch); err != nil {
 		x.fail(err)
 		return false

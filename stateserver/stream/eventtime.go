@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -192,18 +193,34 @@ func (t *heldTime) tell() {
 	}
 }
 
-// wake is called before output goes to an edge, and tells the receivers that a source is no longer idle. SourceTimes follows the output,
-// so a slow receiver would otherwise ignore this source until it had worked through those records. Output that comes while a watermark is
-// under way is taken for that of timers, which end no silence.
-func (t *heldTime) wake() {
-	if t == nil || t.source == nil || !t.passed.Idle || len(t.underWay) > 0 || t.strategy.GetFollowsSink() != "" {
+// wake is called before output goes to an edge, and tells the receivers that a source is no longer idle (rule T8). SourceTimes follows the
+// output, so a slow receiver would otherwise ignore this source until it had worked through those records.
+func (t *heldTime) wake(output *holdfastv1.OutputBatch) {
+	if t == nil || t.source == nil || t.strategy.GetFollowsSink() != "" {
+		return
+	}
+	switch {
+	case len(t.underWay) > 0 && t.told.Idle:
+		if !slices.ContainsFunc(output.GetTimestampsMs(), func(ms int64) bool { return ms > t.told.Time }) {
+			return // it may come from timers, which end no silence
+		}
+	case !t.passed.Idle:
 		return
 	}
 	t.source.Wake(t.x.node.Now())
-	t.passed.Idle, t.passed.Settled = false, false
-	t.told, t.busy = t.passed, true
-	t.x.hold.edges.port.WatermarkPassed(t.passed)
+	if t.passed.Idle {
+		t.forward(t.passed.Active())
+	}
+	t.told = t.told.Active()
 	t.tell()
+}
+
+// forward sends the receivers a watermark that the client has passed on.
+func (t *heldTime) forward(m watermark.Mark) {
+	t.passed, t.busy = m, t.busy || !m.Idle
+	if e := t.x.hold.edges; e != nil {
+		e.port.WatermarkPassed(m)
+	}
 }
 
 // pushWatermark sends the client a watermark.
@@ -235,7 +252,7 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 		if m = t.underWay[0]; f.StateNearLimit {
 			t.room.giveUp(m, "the closed windows of one key are near a limit")
 		}
-		t.underWay, t.passed, t.busy = t.underWay[1:], m, t.busy || !m.Idle
+		t.underWay = t.underWay[1:]
 	case t.resumed:
 		t.resume(m.WithDataTimeMs(f.DataTimeMs))
 		return
@@ -243,12 +260,15 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 		t.x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, but %s; pass each Watermark on once, unchanged and in order", markText(m), t.next())))
 		return
 	}
-	if e := t.x.hold.edges; e != nil {
-		e.port.WatermarkPassed(m)
+	if t.source == nil {
+		t.forward(m)
+		return
 	}
-	if t.source != nil {
-		t.tell()
+	if !t.told.Idle { // records have come since it was sent
+		m = m.Active()
 	}
+	t.forward(m)
+	t.tell()
 }
 
 // resume takes a watermark that the client had on a stream before this one.

@@ -61,6 +61,12 @@ func (m Mark) WithDataTimeMs(data *int64) Mark {
 	return m.WithDataTime(*data)
 }
 
+// Active returns the mark without its idleness.
+func (m Mark) Active() Mark {
+	m.Idle, m.Settled = false, false
+	return m
+}
+
 // Before returns the mark itself or, if it is the end of time, the given earlier mark.
 func (m Mark) Before(earlier Mark) Mark {
 	if m.Time == End {
