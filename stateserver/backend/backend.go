@@ -65,6 +65,9 @@ type Spec struct {
 	// fails if the State is to be closed meanwhile. It may be nil. Files count for the job if they are in a
 	// directory of Env.Dir whose name begins with Name.
 	Room func(n int) error
+	// Yield is called between the steps of work that can wait, such as a compaction. It pauses for a bounded time while the job takes a
+	// checkpoint. It may be nil.
+	Yield func()
 	// Lifetime ends when the State is about to be closed, so that calls which wait for a file return. It may be nil.
 	Lifetime context.Context
 }

@@ -94,7 +94,9 @@ func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, e
 	if err != nil {
 		return nil, err
 	}
-	st, err := b.Open(ctx, backend.Spec{Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space, Room: sub.room, Lifetime: sub.lifetime})
+	st, err := b.Open(ctx, backend.Spec{
+		Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space, Room: sub.room, Yield: m.yielderOf(sub).yield, Lifetime: sub.lifetime,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("open the state of subtask %d: %w", sub.view.ID, err)
 	}

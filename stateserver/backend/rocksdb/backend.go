@@ -136,7 +136,7 @@ func (b *Backend) Open(ctx context.Context, spec backend.Spec) (backend.State, e
 
 // newState returns a state that has no directory and no trees yet.
 func (b *Backend) newState(spec backend.Spec, cfg keyedstate.SpaceConfig) *State {
-	s := &State{b: b, name: spec.Name, takeDisk: spec.Room}
+	s := &State{b: b, name: spec.Name, takeDisk: spec.Room, yield: spec.Yield}
 	s.ctx, s.stop = context.WithCancel(cmp.Or(spec.Lifetime, context.Background()))
 	s.log = b.log.With("state", spec.Name)
 	s.configure(cfg)

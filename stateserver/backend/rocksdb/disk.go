@@ -25,6 +25,8 @@ type disk struct {
 	root string // ends with a separator
 	// take waits until the node has room for n bytes of a table; it may be nil.
 	take func(n int) error
+	// yield pauses a compaction for a checkpoint (rule F20); it may be nil.
+	yield func()
 }
 
 // swallow returns what becomes of the error of a write to name.
@@ -52,6 +54,9 @@ func (d *disk) wrap(name string, f vfs.File, err error) (vfs.File, error) {
 // Create implements vfs.FS.
 func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := d.FS.Create(name, c)
+	if err == nil && c == compactionWrites && d.yield != nil {
+		f = yieldingFile{f, d.yield}
+	}
 	return d.wrap(name, f, err)
 }
 
@@ -145,6 +150,21 @@ func (f *file) SyncTo(int64) (bool, error) { return false, nil }
 
 // Close implements vfs.File.
 func (f *file) Close() error { return f.d.swallow(f.name, f.File.Close()) }
+
+// compactionWrites is Pebble's category for the tables of compactions, as opposed to flushes.
+const compactionWrites = "pebble-compaction"
+
+// yieldingFile is a table that a compaction writes.
+type yieldingFile struct {
+	vfs.File
+	yield func()
+}
+
+// Write implements vfs.File.
+func (f yieldingFile) Write(p []byte) (int, error) {
+	f.yield()
+	return f.File.Write(p)
+}
 
 // ioBytes is how much of a table is written, or read in sequence, with one system call. Pebble would make a call for each block.
 const ioBytes = 128 << 10

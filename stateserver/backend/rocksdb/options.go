@@ -20,6 +20,10 @@ const formatVersion = pebble.FormatColumnarBlocks
 // cut need not wait for an earlier flush.
 const memTables = 4
 
+// manifestBytes lets Pebble rewrite its manifest as soon as the edits in it outnumber the tables. Each checkpoint copies the manifest, and
+// Pebble allocates 32 KiB for every edit that it copies.
+const manifestBytes = 4 << 10
+
 // options returns the settings of a tree that do not depend on the node's memory.
 func (t *tree) options() *pebble.Options {
 	o := &pebble.Options{
@@ -33,7 +37,7 @@ func (t *tree) options() *pebble.Options {
 		L0CompactionThreshold:       8,  // four overlapping flushes, as in RocksDB
 		L0CompactionFileThreshold:   64, // or keys that arrive in order would pile up there
 		L0StopWritesThreshold:       64,
-		MaxManifestFileSize:         1 << 20, // it is part of each checkpoint
+		MaxManifestFileSize:         manifestBytes,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 		Logger:                      &logger{log: t.fs.log, fail: t.fail},
 		EventListener:               t.events(),

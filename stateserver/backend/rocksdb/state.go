@@ -21,8 +21,9 @@ type State struct {
 	dir      string
 	fs       vfs.FS
 	readOnly bool
-	// takeDisk is Spec.Room.
+	// takeDisk is Spec.Room, and yield is Spec.Yield.
 	takeDisk func(n int) error
+	yield    func()
 
 	// The owner changes trees and layout under shape, which Bytes takes from other goroutines.
 	shape    sync.RWMutex

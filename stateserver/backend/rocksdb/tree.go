@@ -44,7 +44,7 @@ func partPrefix(tree int) string {
 // addTree adds a tree that has an empty directory and is not open yet.
 func (s *State) addTree() (*tree, error) {
 	t := &tree{id: len(s.trees)}
-	d := &disk{FS: s.fs, life: &s.life, take: s.takeDisk, root: filepath.Join(s.dir, fmt.Sprint("db-", t.id)) + string(filepath.Separator)}
+	d := &disk{FS: s.fs, life: &s.life, take: s.takeDisk, yield: s.yield, root: filepath.Join(s.dir, fmt.Sprint("db-", t.id)) + string(filepath.Separator)}
 	t.fs = &tableFS{disk: d, store: s.b.store, prefix: partPrefix(t.id), tables: map[string]*table{}, removed: map[string]*table{}}
 	s.trees = append(s.trees, t)
 	return t, s.fs.MkdirAll(t.dir(), 0o700)

@@ -1,0 +1,47 @@
+package hosting
+
+import (
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+)
+
+const (
+	// A state's background work pauses for a checkpoint at most this part of the interval, and at most longestYield.
+	yieldPart, longestYield = 10, time.Second
+	yieldPoll               = 10 * time.Millisecond
+)
+
+// yielder pauses the background work of a state while its job takes a checkpoint (rule F20).
+type yielder struct {
+	// pending returns the job's pending checkpoint, or 0.
+	pending func() uint64
+	limit   time.Duration
+
+	mu         sync.Mutex
+	checkpoint uint64 // the last one for which it has paused
+}
+
+func (m *States) yielderOf(sub *subject) *yielder {
+	interval := time.Duration(sub.spec.GetCheckpoint().GetIntervalMs()) * time.Millisecond
+	return &yielder{limit: min(interval/yieldPart, longestYield), pending: func() (id uint64) {
+		m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { id = c.JobRecord(sub.view.JobID).GetPending().GetId() })
+		return id
+	}}
+}
+
+// yield implements backend.Spec.Yield. It pauses once for each checkpoint, because the checkpoint may in turn wait for a compaction.
+func (y *yielder) yield() {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	id := y.pending()
+	if id <= y.checkpoint {
+		return
+	}
+	y.checkpoint = id
+	for end := time.Now().Add(y.limit); time.Until(end) >= yieldPoll && y.pending() == id; {
+		time.Sleep(yieldPoll)
+	}
+}
