@@ -90,6 +90,6 @@ func (s *rawSlot) idleAtNextInput() bool {
 		}
 		return m.GetInput() != nil
 	}).GetInput()
-	s.send(up(&holdfastv1.InputProcessed{FencingToken: input.FencingToken, InputSeq: input.InputSeq}))
+	s.send(up(&holdfastv1.InputProcessed{FencingToken: input.FencingToken, ThroughInputSeq: input.InputSeq}))
 	return idle
 }
