@@ -171,7 +171,7 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 		return m.answer(ref.Subtask, e)
 	}
 	if m.Has(feature.SharedFiles) && sharesFiles(ref.Job) {
-		ref.Subtask.AckNodeId = ref.Subtask.NodeId
+		m.noteHost(ref, handles)
 	}
 	res := m.answer(ref.Subtask, nil)
 	m.addAck(ref, &holdfastv1.SubtaskAck{

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -26,8 +27,8 @@ func FileBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 // goldenRatio mixes the bits of a hash by multiplication.
 const goldenRatio = 0x9e3779b97f4a7c15
 
-// keeperOf returns the node that keeps a standby copy of a subtask's files, or "". The choice does not depend on the job's id, so that a
-// new version finds the same keepers.
+// keeperOf returns the node that keeps a standby copy of a subtask's files, or "". Unless noteHost has found one, it is chosen by
+// rendezvous hashing.
 func (m *Machine) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
 	host := ref.Subtask.AckNodeId
 	if host == "" || !ref.Job.Spec.Checkpoint.GetIncremental() || FileBytes(handles) <= KeeperBytes {
@@ -38,11 +39,30 @@ func (m *Machine) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (k
 		if n.NodeId == host || !slices.Contains(n.StateBackends, RocksDBBackend) {
 			continue
 		}
+		if n.NodeId == ref.Subtask.KeeperNodeId {
+			return n.NodeId
+		}
 		if weight := (subtask ^ xxhash.Sum64String(n.NodeId)) * goldenRatio; weight >= best {
 			keeper, best = n.NodeId, weight
 		}
 	}
 	return keeper
+}
+
+// noteHost records where a subtask has acknowledged a checkpoint with the given parts. After a move, the other node with most of its files
+// becomes its keeper, so that no third node has to download them.
+func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
+	st := ref.Subtask
+	if st.AckNodeId != st.NodeId && FileBytes(handles) > KeeperBytes {
+		holders, keeper := m.Holders(st.Id), ""
+		for _, node := range slices.Sorted(maps.Keys(holders)) {
+			if node != st.NodeId && holders[node] > holders[keeper] {
+				keeper = node
+			}
+		}
+		st.KeeperNodeId = keeper
+	}
+	st.AckNodeId = st.NodeId
 }
 
 // Holders returns the nodes that are expected to have the files from which a subtask would start, with about how many bytes each has.

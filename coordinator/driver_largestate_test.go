@@ -2,6 +2,7 @@ package coordinator_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -103,6 +104,36 @@ func TestDriver_PlacesSubtasksNearTheirFiles(t *testing.T) {
 		if st := f.M.SubtaskRecord(id).Subtask; st.NodeId != want[id] || st.ProcessId != "new" {
 			t.Errorf("subtask %d is on %s in process %s, want %s", id, st.NodeId, st.ProcessId, want[id])
 		}
+	}
+}
+
+// Rule F5: wherever a subtask goes, its keeper is a node that has its files already.
+func TestKeepers_FollowTheFiles(t *testing.T) {
+	f := newFleet(t, 8, 1, 8)
+	want := map[uint64]string{}
+	for _, of := range f.M.NamedFiles() {
+		if want[of.Subtask] = f.M.SubtaskRecord(of.Subtask).Subtask.NodeId; want[of.Subtask] == "n0" {
+			want[of.Subtask] = of.Keeper
+		}
+	}
+	f.exited = []string{"job-0"}
+	for node := range f.streams {
+		f.streams[node] = nil
+	}
+	for i := range 8 {
+		f.slot("n0", "job-0", fmt.Sprint("new-", i), "new")
+	}
+	f.pass(5 * time.Second)
+	for _, st := range f.M.JobRecord("job-0").Vertices[0].Subtasks {
+		f.Must(coordinator.Load(st.Id, st.FencingToken, 1, true))
+	}
+	f.interval()
+	got := map[uint64]string{}
+	for _, of := range f.M.NamedFiles() {
+		got[of.Subtask] += of.Keeper
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("after all subtasks have moved to n0 the keepers are %v, want %v", got, want)
 	}
 }
 

@@ -1787,7 +1787,9 @@ type Subtask struct {
 	// The totals of its chain in the restore point of the attempt, or at its end once it has finished. From cluster version 8 on.
 	Totals []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	// The node that acknowledged its last checkpoint, and so has its files.
-	AckNodeId     string `protobuf:"bytes,80,opt,name=ack_node_id,json=ackNodeId,proto3" json:"ack_node_id,omitempty"`
+	AckNodeId string `protobuf:"bytes,80,opt,name=ack_node_id,json=ackNodeId,proto3" json:"ack_node_id,omitempty"`
+	// The other node that had most of its files when it came to ack_node_id, and so keeps its standby copy. It may be empty.
+	KeeperNodeId  string `protobuf:"bytes,81,opt,name=keeper_node_id,json=keeperNodeId,proto3" json:"keeper_node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2063,6 +2065,13 @@ func (x *Subtask) GetTotals() []*v1.OperatorTotals {
 func (x *Subtask) GetAckNodeId() string {
 	if x != nil {
 		return x.AckNodeId
+	}
+	return ""
+}
+
+func (x *Subtask) GetKeeperNodeId() string {
+	if x != nil {
+		return x.KeeperNodeId
 	}
 	return ""
 }
@@ -2562,7 +2571,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\bfrom_uid\x18\x03 \x01(\tR\afromUid\x12!\n" +
 	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05input\x18\x05 \x01(\rR\x05input\x12=\n" +
-	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xcd\n" +
+	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xf3\n" +
 	"\n" +
 	"\aSubtask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
@@ -2605,7 +2614,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\tleaves_at\x18  \x01(\x04R\bleavesAt\x12\x14\n" +
 	"\x05moved\x18! \x01(\bR\x05moved\x123\n" +
 	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12\x1e\n" +
-	"\vack_node_id\x18P \x01(\tR\tackNodeId\"r\n" +
+	"\vack_node_id\x18P \x01(\tR\tackNodeId\x12$\n" +
+	"\x0ekeeper_node_id\x18Q \x01(\tR\fkeeperNodeId\"r\n" +
 	"\x0fSuspectedRecord\x120\n" +
 	"\x06record\x18\x01 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x12\n" +
 	"\x04ends\x18\x02 \x01(\rR\x04ends\x12\x19\n" +
