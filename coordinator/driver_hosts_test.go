@@ -118,6 +118,7 @@ func TestDriver_SaysWhichRecordAProcessDiedWith(t *testing.T) {
 // A record that never returns holds up the checkpoint until that expires: then its attempt ends.
 func TestDriver_ARecordThatNeverReturnsEndsTheAttempt(t *testing.T) {
 	l := started(t)
+	l.SetVersion(coordinator.MaxVersion)
 	v, _ := l.M.Subtask(1)
 	l.M.JobRecord("job").Spec.Checkpoint.TimeoutMs = 5000
 	l.inHand = []*internalv1.RecordInHand{{SessionId: "s1", FencingToken: v.Token, Record: coordinator.At5(), HeldMs: 5000}}
@@ -128,6 +129,8 @@ func TestDriver_ARecordThatNeverReturnsEndsTheAttempt(t *testing.T) {
 	}
 	if e := l.M.Describe("job").Exceptions; len(e) != 1 || !strings.Contains(e[0].Error.Message, "still processing in[0] offset 105") {
 		t.Errorf("the exceptions are %v", e)
+	} else if e[0].ExceptionClass != holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER {
+		t.Errorf("the exception has the class %s", e[0].ExceptionClass)
 	}
 }
 

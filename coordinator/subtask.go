@@ -319,7 +319,11 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 	if HasHome(j) && c.Error.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST {
 		ref.Subtask.HomeLost = true
 	}
-	m.remember(ref, c.Error, exceptionClass(c.FailureClass), c.TimeMs)
+	class := exceptionClass(c.FailureClass)
+	if c.InHand != nil && c.Error.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED && m.Has(feature.UserSnapshotFailures) {
+		class = holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER // a function has not returned
+	}
+	m.remember(ref, c.Error, class, c.TimeMs)
 	m.failTrial(j)
 	backingOff := anyFailed(j)
 	m.abortPending(j, Failure(c.Error.GetReason(), "a subtask failed"), c.TimeMs)
