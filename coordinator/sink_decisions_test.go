@@ -219,3 +219,12 @@ func TestSummary_SaysWhyCheckpointsAreHeld(t *testing.T) {
 		t.Errorf("checkpoints are held: %q", why)
 	}
 }
+
+func TestDescribe_NamesJobAndSinkInSuggestedCommands(t *testing.T) {
+	l, _, _ := Publishing(t, nil)
+	j := l.M.byID["job"]
+	j.Spec.Name, j.Sinks[0].Problem = "my $shop", &holdfastv1.Error{Message: "run `holdfast sink show JOB SINK --record 1`"}
+	if got := l.M.Describe("job").Sinks[0].Problem.Message; got != "run `holdfast sink show 'my $shop' job/sink/0 --record 1`" {
+		t.Errorf("the problem says: %s", got)
+	}
+}

@@ -2,9 +2,12 @@ package coordinator
 
 import (
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/shell"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -220,6 +223,15 @@ func (m *Machine) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
 	return nil
 }
 
+// shownProblem returns the problem of a sink, with the names of the job and the sink in the commands that it suggests.
+func shownProblem(j jobState, s *internalv1.Sink) *holdfastv1.Error {
+	e := proto.CloneOf(s.Problem)
+	if e != nil {
+		e.Message = strings.ReplaceAll(e.Message, " JOB SINK ", " "+shell.Word(j.Spec.Name)+" "+shell.Word(s.Id)+" ")
+	}
+	return e
+}
+
 // describeSinks returns what people see of a job's sinks.
 func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	var out []*holdfastv1.SinkDescription
@@ -228,7 +240,7 @@ func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 		units, records, bytes := Backlog(s.Units)
 		d := &holdfastv1.SinkDescription{
 			Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published,
-			Units: uint32(units), Records: records, Bytes: bytes, NodeId: s.NodeId, NodeName: m.NodeName(s.NodeId), Problem: proto.CloneOf(s.Problem), Border: s.Border,
+			Units: uint32(units), Records: records, Bytes: bytes, NodeId: s.NodeId, NodeName: m.NodeName(s.NodeId), Problem: shownProblem(j, s), Border: s.Border,
 			Topics: spec.GetTopics(), BootstrapServers: spec.GetProperties()[bootstrapServers], Connector: spec.GetConnector(), Url: spec.GetProperties()[databaseURL],
 			RejectedRows: s.RejectedRows, DroppedFields: s.DroppedFields,
 		}

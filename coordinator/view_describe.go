@@ -37,7 +37,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 		units, _, _ := Backlog(k.Units)
 		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", units, k.Id)
 		if k.Problem != nil && sinkSpec(j, k).GetConnector() != ProgramConnector { // the user's function may quote a value
-			s.CheckpointsHeld += ": " + k.Problem.Message
+			s.CheckpointsHeld += ": " + shownProblem(j, k).Message
 		}
 	}
 	ForSubtasks(j, func(_ vertexState, st subtaskState) {

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/shell"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
@@ -165,7 +165,7 @@ func (c *caller) judge(n need) *holdfastv1.Error {
 // denied says which role would do, and how it is given.
 func denied(id Identity, n need) *holdfastv1.Error {
 	role, job := rules.RoleName(n.role), failure.Cut(n.job, failure.MaxShownBytes)
-	what, jobs := fmt.Sprintf(" for job %q", job), " --jobs "+shellWord(job)
+	what, jobs := fmt.Sprintf(" for job %q", job), " --jobs "+shell.Word(job)
 	switch {
 	case n.role == Administer:
 		what, jobs = "", ""
@@ -174,19 +174,9 @@ func denied(id Identity, n need) *holdfastv1.Error {
 	case job == "":
 		what, jobs = " for all jobs, since no job is named", " --jobs '*'"
 	}
-	text := fmt.Sprintf("%s needs the role %s%s; an administrator gives it with `holdfast rules grant --user %s --role %s%s`", id, role, what, shellWord(id.Name), role, jobs)
+	text := fmt.Sprintf("%s needs the role %s%s; an administrator gives it with `holdfast rules grant --user %s --role %s%s`", id, role, what, shell.Word(id.Name), role, jobs)
 	if id.Remark != "" {
 		text += ". " + id.Remark
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED, text, "role", role, "job", job)
-}
-
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.:@/-]*$`)
-
-// shellWord keeps a name one word in a command that an administrator may paste.
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

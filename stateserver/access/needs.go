@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/shell"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -35,7 +36,7 @@ func (g *Guard) forbidden(r *holdfastv1.Rules, job string, needs connector.Needs
 		if !rules.MayUse(r.GetSecrets(), job, secret) {
 			secret, job := failure.Cut(secret, failure.MaxShownBytes), failure.Cut(job, failure.MaxShownBytes)
 			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
-				fmt.Sprintf("job %q may not use the secret %q; an administrator allows it with `holdfast rules grant --secret %s --jobs %s`", job, secret, shellWord(secret), shellWord(job)),
+				fmt.Sprintf("job %q may not use the secret %q; an administrator allows it with `holdfast rules grant --secret %s --jobs %s`", job, secret, shell.Word(secret), shell.Word(job)),
 				"secret", secret, "job", job)
 		}
 	}
@@ -43,7 +44,7 @@ func (g *Guard) forbidden(r *holdfastv1.Rules, job string, needs connector.Needs
 		if !rules.MayAccess(r.GetPlaces(), job, p.URL, p.Write) {
 			url, job, verb := failure.Cut(p.URL, rules.MaxNameBytes), failure.Cut(job, failure.MaxShownBytes), rules.Verb(p.Write)
 			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
-				fmt.Sprintf("job %q may not %s %s; an administrator allows it with `holdfast rules grant --%s %s --jobs %s`", job, verb, url, verb, shellWord(url), shellWord(job)),
+				fmt.Sprintf("job %q may not %s %s; an administrator allows it with `holdfast rules grant --%s %s --jobs %s`", job, verb, url, verb, shell.Word(url), shell.Word(job)),
 				"place", url, "job", job)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 )
 
 // Problem is a failure that a target has explained for users. Its message stays the same while the cause does, and quotes no value of a row.
+// A command in it says JOB SINK, which descriptions of the job replace by the names.
 type Problem struct {
 	Message  string
 	Metadata map[string]string

@@ -87,11 +87,3 @@ func viewOperatorState(uid string, d *holdfastv1.OperatorStateDescriptor, entrie
 		Entries: entries, Bytes: bytes, text: declarationText(values.Decoder{OperatorState: d}),
 	}
 }
-
-// shellWord returns the name of a state as a shell takes it: those of timers begin with $.
-func shellWord(name string) string {
-	if strings.HasPrefix(name, "$") {
-		return "'" + name + "'"
-	}
-	return name
-}

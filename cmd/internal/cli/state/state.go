@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/shell"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
@@ -103,7 +104,7 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 func stateChoices(states [][2]string, separator string) string {
 	choices := make([]string, len(states))
 	for i, at := range states {
-		choices[i] = fmt.Sprintf("--uid %s --state %s", at[0], shellWord(at[1]))
+		choices[i] = fmt.Sprintf("--uid %s --state %s", at[0], shell.Word(at[1]))
 	}
 	return strings.Join(choices, separator)
 }
