@@ -15,6 +15,7 @@ import (
 // What the outside can do to a source, with the exact text; BROKER stands for the
 // address of the broker.
 func TestSource_BadInput(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c", "d")
 	b.deleteBefore(0, 2)
@@ -68,6 +69,7 @@ func TestSource_BadInput(t *testing.T) {
 
 // A broker that is down is waited for, and that is said with its address.
 func TestSource_BrokerDownIsTold(t *testing.T) {
+	t.Parallel()
 	port := freePort(t)
 	logs := &safeBuffer{}
 	ctx, cancel := context.WithCancel(t.Context())

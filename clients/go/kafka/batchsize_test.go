@@ -56,6 +56,7 @@ func TestBatchSizes_AreThoseOfTheTopic(t *testing.T) {
 
 // TestBatchSizes_TimestampIsNamed: of records that came together the one is told that the broker must mean.
 func TestBatchSizes_TimestampIsNamed(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidTimestamp})
 	r := openSink(t, b.sink(nil))

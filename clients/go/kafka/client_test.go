@@ -110,6 +110,7 @@ func TestSource_LongestQuestion(t *testing.T) {
 // Brokers may know requests that name topics by id, although their topics have none: a cluster that is not wholly
 // upgraded to Kafka 2.8, and services that speak the protocol.
 func TestSource_TopicsWithoutIDs(t *testing.T) {
+	t.Parallel()
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(kmsg.Metadata), 9)
 	b := newBroker(t, 1, kfake.MaxVersions(v))
@@ -125,6 +126,7 @@ func TestSource_TopicsWithoutIDs(t *testing.T) {
 
 // Starting offsets have no say where a job begins from a checkpoint, and the program's log tells so.
 func TestSource_StartingOffsetsOfARestore(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	for _, c := range []struct {
 		s    *Source

@@ -63,6 +63,7 @@ func splitNames(splits []source.Split) string {
 // Partitions that were added begin at their first offset, whatever the source is told to
 // begin at: they are new, and so is all that they have.
 func TestSource_AddedPartitionsBeginAtTheirFirstOffset(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b")
 	s := b.source(Properties{"group.id": "new"}).WithStartingOffsets(Latest())
@@ -82,6 +83,7 @@ func TestSource_AddedPartitionsBeginAtTheirFirstOffset(t *testing.T) {
 
 // A reader takes more while it reads; without a start offset they begin at the first.
 func TestReader_AddSplits(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 3)
 	b.produce(0, "a")
 	b.produce(1, "x", "y")
@@ -116,6 +118,7 @@ func TestReader_AddSplits(t *testing.T) {
 
 // A reader of nothing, as of a pattern that nothing matches yet, takes splits, too.
 func TestReader_AddSplitsToNothing(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a")
 	r := open(t, b.source(nil))
@@ -126,6 +129,7 @@ func TestReader_AddSplitsToNothing(t *testing.T) {
 }
 
 func TestSource_Topics(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.createTopic("more-topic", 2)
 	s := NewTopicsSource([]string{"more-topic", testTopic}, b.source(nil).properties)
@@ -139,6 +143,7 @@ func TestSource_Topics(t *testing.T) {
 }
 
 func TestSource_TopicPattern(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.createTopic("in-1", 1)
 	b.createTopic("xin-1", 1)
@@ -205,6 +210,7 @@ func TestSpec_Discovery(t *testing.T) {
 
 // A topic that is deleted while it is read is an error that says so, and no wait for ever.
 func TestReader_TopicDeleted(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a")
 	s := b.source(Properties{"topic.metadata.propagation.max.ms": "500", "topic.metadata.refresh.interval.ms": "300"})

@@ -52,6 +52,7 @@ func openError(t *testing.T, s *Source, splits ...source.Split) error {
 }
 
 func TestGap(t *testing.T) {
+	t.Parallel()
 	topicA, topicB := source.Origin{TopicID: [16]byte{1}, ClusterID: "one"}, source.Origin{TopicID: [16]byte{2}, ClusterID: "one"}
 	other, clone := source.Origin{TopicID: [16]byte{2}, ClusterID: "two"}, source.Origin{TopicID: [16]byte{1}, ClusterID: "two"}
 	now := func(o source.Origin, first, end int64) partitionLog {
@@ -99,6 +100,7 @@ func TestGap(t *testing.T) {
 // A reader of committed records may be asked to begin after an open transaction: that offset is there, and is read
 // once the transaction ends.
 func TestSource_OpenTransactionIsNoGap(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c")
 	tx, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.DefaultProduceTopic(testTopic), kgo.TransactionalID("open"))
@@ -124,6 +126,7 @@ func TestSource_OpenTransactionIsNoGap(t *testing.T) {
 
 // A topic that is deleted and created again while it is read, or before the next attempt, is another one.
 func TestReader_TopicCreatedAgain(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c")
 	r := open(t, b.source(nil), resolved(t, b.source(nil))...)
@@ -153,6 +156,7 @@ func TestReader_TopicCreatedAgain(t *testing.T) {
 
 // A bounded source ends where the new topic ends, which may be before the offset that was its end.
 func TestReader_BoundedTopicCreatedAgain(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c")
 	s := b.source(nil).WithBounded(Latest())
@@ -177,6 +181,7 @@ func TestReader_BoundedTopicCreatedAgain(t *testing.T) {
 
 // Nothing is read of a topic that ends where the one before it did, and it is another one all the same.
 func TestReader_TopicCreatedAgainWithAsManyRecords(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c")
 	r := open(t, b.source(nil), resolved(t, b.source(nil))...)
@@ -202,6 +207,7 @@ func pollError(t *testing.T, r source.Reader) (err error) {
 
 // A partition that the new topic does not have is no silence. After the yes of a person it is read once it is there.
 func TestReader_FewerPartitions(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	b.produce(1, "a", "b", "c")
 	r := open(t, b.source(nil), b.of(0, 0), b.of(1, 0))
@@ -230,6 +236,7 @@ func TestReader_FewerPartitions(t *testing.T) {
 
 // Records were read that the log does not have any more, and others are in their place.
 func TestSource_Truncated(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1, kfake.NumBrokers(2))
 	b.produce(0, "a", "b")
 	require.NoError(t, b.cluster.MoveTopicPartition(testTopic, 0, 1-b.cluster.LeaderFor(testTopic, 0)))
@@ -247,6 +254,7 @@ func TestSource_Truncated(t *testing.T) {
 }
 
 func TestReader_Truncated(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c", "d")
 	r := open(t, b.source(Properties{"engine": "columnar"}), b.of(0, 0))
@@ -265,6 +273,7 @@ func TestReader_Truncated(t *testing.T) {
 
 // A mirror has the same offsets, and they are read on once a person said so.
 func TestSource_AnotherCluster(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2, kfake.ClusterID("mirror"))
 	b.produce(0, "a", "b", "c")
 	one, two := b.of(0, 2), b.of(1, 9)
@@ -288,6 +297,7 @@ func TestSource_AnotherCluster(t *testing.T) {
 
 // Of a split at its stop nothing is read any more, and so nothing of it is missing.
 func TestReader_FinishedSplitHasNoGap(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	b.produce(0, "a", "b", "c", "d")
 	b.produce(1, "a", "b", "c", "d")
@@ -305,6 +315,7 @@ func TestReader_FinishedSplitHasNoGap(t *testing.T) {
 
 // Each leader is asked once for each end of all its partitions.
 func TestSource_QuestionsForManyPartitions(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 200)
 	var asked atomic.Int32
 	b.cluster.ControlKey(int16(kmsg.ListOffsets), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -324,6 +335,7 @@ func TestSource_QuestionsForManyPartitions(t *testing.T) {
 
 // Some services that have ids of topics do not answer what leader epochs are for.
 func TestSource_WithoutLeaderEpochs(t *testing.T) {
+	t.Parallel()
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(kmsg.OffsetForLeaderEpoch), -1)
 	b := newBroker(t, 1, kfake.MaxVersions(v))

@@ -11,6 +11,7 @@ import (
 
 // Headers and nulls come as producers wrote them, from batches of several records, too.
 func TestReader_HeadersAndNulls(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	headers := []kgo.RecordHeader{{Key: "trace-id", Value: []byte("7")}, {Key: "null"}, {Key: "trace-id", Value: []byte("8")}}
 	records := []*kgo.Record{

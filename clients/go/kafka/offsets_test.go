@@ -252,6 +252,7 @@ func wantEnd(t *testing.T, r source.Reader, values string, ends string) {
 // What comes behind the stop offset is never read, and never passed over: the positions
 // are those of the stop.
 func TestReader_StopsAtItsStopOffsets(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	b.produce(0, "a", "b", "c", "d")
 	b.produce(1, "x")
@@ -270,6 +271,7 @@ func TestReader_StopsAtItsStopOffsets(t *testing.T) {
 // The last offsets of a partition may have no record: control records, records of
 // transactions that were aborted.
 func TestReader_StopsBehindOffsetsWithoutRecords(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a")
 	b.transaction("x", kgo.TryCommit)

@@ -16,6 +16,7 @@ import (
 )
 
 func TestReader_OffsetLostWhileReading(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c", "d")
 	r := open(t, b.source(nil), at(0, 0)).(*reader)
@@ -28,6 +29,7 @@ func TestReader_OffsetLostWhileReading(t *testing.T) {
 }
 
 func TestReader_RecordsAndPositions(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	b.produce(0, "a", "b", "c")
 	b.produce(1, "x")
@@ -53,6 +55,7 @@ func TestReader_RecordsAndPositions(t *testing.T) {
 }
 
 func TestReader_ReadCommittedPassesOverAbortedRecords(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a")
 	tx, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.DefaultProduceTopic(testTopic), kgo.TransactionalID("tx"))
@@ -74,6 +77,7 @@ func TestReader_ReadCommittedPassesOverAbortedRecords(t *testing.T) {
 }
 
 func TestReader_CommitsForDisplayOnly(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c")
 	r, err := b.source(nil).Open(t.Context(), source.OpenOptions{
@@ -95,6 +99,7 @@ func TestReader_CommitsForDisplayOnly(t *testing.T) {
 }
 
 func TestReader_GoesOnAfterABrokerRestart(t *testing.T) {
+	t.Parallel()
 	port, dir := freePort(t), t.TempDir()
 	b := newBroker(t, 1, kfake.Ports(port), kfake.DataDir(dir))
 	b.produce(0, "a", "b")
@@ -116,6 +121,7 @@ func TestReader_GoesOnAfterABrokerRestart(t *testing.T) {
 }
 
 func TestReader_WithoutPartitions(t *testing.T) {
+	t.Parallel()
 	r := open(t, newBroker(t, 1).source(nil))
 	var b source.Batch
 	if err := r.Poll(t.Context(), &b, 10); err != nil || b.Len() != 0 || len(r.Positions(nil)) != 0 {

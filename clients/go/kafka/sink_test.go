@@ -112,6 +112,7 @@ func (b *broker) read(n int) []*kgo.Record {
 }
 
 func TestSink_WritesWhatItIsGiven(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	r := openSink(t, b.sink(nil))
 	at := time.UnixMilli(1_700_000_000_123)
@@ -147,6 +148,7 @@ func TestSink_WritesWhatItIsGiven(t *testing.T) {
 }
 
 func TestSink_RecordsMayNameTheirPartition(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 4)
 	r := openSink(t, b.sink(nil))
 	for p := range int32(4) {
@@ -161,6 +163,7 @@ func TestSink_RecordsMayNameTheirPartition(t *testing.T) {
 }
 
 func TestSink_ManyRecordsKeepTheirOrder(t *testing.T) {
+	t.Parallel()
 	const records, marks = 20_000, 20
 	b := newBroker(t, 4)
 	r := openSink(t, b.sink(nil))
@@ -191,6 +194,7 @@ func TestSink_ManyRecordsKeepTheirOrder(t *testing.T) {
 
 // TestSink_AGenerationWaitsForItsOwnRecords: those of a later one do not count for it.
 func TestSink_AGenerationWaitsForItsOwnRecords(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	first, goOn := make(chan struct{}), make(chan struct{})
 	b.cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -243,6 +247,7 @@ func TestSink_AGenerationWaitsForItsOwnRecords(t *testing.T) {
 // TestSink_Partitioner: keys go where the job's specification says, unless the program does; where neither does, the cluster
 // is of a release whose clients wrote by CRC-32.
 func TestSink_Partitioner(t *testing.T) {
+	t.Parallel()
 	const partitions = 12
 	b := newBroker(t, partitions)
 	java := func(key []byte) int32 {
@@ -278,6 +283,7 @@ func TestSink_Partitioner(t *testing.T) {
 
 // TestSink_AtLeastOnceAsksAllReplicas, whatever acks says, and tells so once.
 func TestSink_AtLeastOnceAsksAllReplicas(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	var acks atomic.Int32
 	b.cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -307,6 +313,7 @@ func TestSink_AtLeastOnceAsksAllReplicas(t *testing.T) {
 }
 
 func TestSink_WhatTheBrokerRefusesEndsTheAttempt(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		b.cluster.KeepControl()
@@ -384,6 +391,7 @@ func TestSink_FullWhileNobodyAnswers(t *testing.T) {
 
 // TestSink_RoomIsTold to who was told that there is none.
 func TestSink_RoomIsTold(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	r := openSink(t, b.sink(Properties{"queue.buffering.max.messages": "10"}))
 	big := make([]byte, 1<<16)
@@ -400,6 +408,7 @@ func TestSink_RoomIsTold(t *testing.T) {
 func noToken(context.Context) (OAuthBearerToken, error) { return OAuthBearerToken{}, nil }
 
 func TestSink_BadInput(t *testing.T) {
+	t.Parallel()
 	ok := Properties{"bootstrap.servers": "127.0.0.1:1"}
 	with := func(k, v string) Properties {
 		return Properties{"bootstrap.servers": "127.0.0.1:1", k: v}

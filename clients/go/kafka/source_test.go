@@ -15,6 +15,7 @@ import (
 )
 
 func TestSource_StartPositions(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 3)
 	b.produce(0, "a", "b", "c")
 	b.produce(1, "a", "b", "c")
@@ -52,6 +53,7 @@ func TestSource_StartPositions(t *testing.T) {
 }
 
 func TestSource_NoStartPosition(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	s := b.source(Properties{"auto.offset.reset": "none"})
 	_, err := s.DiscoverSplits(t.Context(), source.DiscoverOptions{ResolveOffsets: true, Logger: quiet})
@@ -61,6 +63,7 @@ func TestSource_NoStartPosition(t *testing.T) {
 }
 
 func TestSource_DiscoverWithoutOffsets(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	splits, err := b.source(nil).DiscoverSplits(t.Context(), source.DiscoverOptions{Logger: quiet})
 	if err != nil || len(splits) != 2 || splits[0].Resolved || splits[1].Resolved {
@@ -69,6 +72,7 @@ func TestSource_DiscoverWithoutOffsets(t *testing.T) {
 }
 
 func TestSource_OpenResolvesWhatIsNotResolved(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 2)
 	b.produce(0, "a", "b")
 	b.produce(1, "a", "b")
@@ -81,6 +85,7 @@ func TestSource_OpenResolvesWhatIsNotResolved(t *testing.T) {
 }
 
 func TestSource_TopicMissing(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	s := NewSource("no-such-topic", b.source(nil).properties)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -99,6 +104,7 @@ func TestSource_TopicMissing(t *testing.T) {
 }
 
 func TestSource_OffsetOutOfRange(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c", "d")
 	b.deleteBefore(0, 2)
@@ -119,6 +125,7 @@ func TestSource_OffsetOutOfRange(t *testing.T) {
 }
 
 func TestSource_WaitsForABrokerAndSaysSoOnce(t *testing.T) {
+	t.Parallel()
 	port := freePort(t)
 	logs := &safeBuffer{}
 	s := NewSource(testTopic, Properties{"bootstrap.servers": fmt.Sprintf("127.0.0.1:%d", port), "reconnect.backoff.max.ms": "100"})

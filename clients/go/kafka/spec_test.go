@@ -76,6 +76,7 @@ func TestSpec_Engine(t *testing.T) {
 // A program that asks for librdkafka and does not have it runs, and is warned once. So it is of properties that
 // only librdkafka has.
 func TestEngine_LibrdkafkaIsNotNeeded(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b")
 	logs := &safeBuffer{}

@@ -8,6 +8,7 @@ import (
 )
 
 func TestSource_PassesTheSuite(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 3)
 	b.produce(0, "a", "b", "c")
 	b.produce(2, "d", "e")

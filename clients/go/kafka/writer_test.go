@@ -87,6 +87,7 @@ func TestWriter_OneSilentPartitionEndsTheAttempt(t *testing.T) {
 
 // A login that brokers refuse is waited for a while, and then ends the attempt with the reason and without the secret.
 func TestWriter_RefusedLogin(t *testing.T) {
+	t.Parallel()
 	b := newBroker(t, 1, kfake.EnableSASL(), kfake.User("PLAIN", "me", "right"))
 	b.cluster.ControlKey(int16(kmsg.SASLAuthenticate), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		b.cluster.KeepControl()
