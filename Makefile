@@ -394,7 +394,7 @@ bench-nexmark: ## queries over auction events in JSON in four languages, beside 
 .PHONY: bench-connectors
 bench-connectors: ## PostgreSQL, Parquet, Avro and CSV beside Flink (FLINK_LIB), psql and Quix Streams: ten minutes
 	go run ./integration/nexmark $(NEXMARK_ARGS) go,flink,psql/append/1000000 go,flink/upsert/600000 go,flink/parquet/1000000 \
-	  go,flink/avro,avro-key,csv/4000000 python,quix/upsert/300000
+	  go,flink/avro,avro-nodes,avro-key,csv/4000000 python,quix/upsert/300000
 
 .PHONY: bench-backlog
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes

@@ -285,7 +285,8 @@ func violations(f sourceFile) []string {
 			other, _, _ := strings.Cut(rest, "/")
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
-				under(f.name, runnerDir) && rest == kafkaConnector || top == "stateserver" && slices.Contains(connectorInterfaces, rest)
+				under(f.name, runnerDir) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
+				top == "stateserver" && slices.Contains(connectorInterfaces, rest)
 			if !inside {
 				bad("imports %s; %s may import %s", imp, top, strings.Join(append([]string{top}, allowed...), ", "))
 			}

@@ -193,8 +193,9 @@ def connectors() -> str:
         "append": "append to PostgreSQL",
         "upsert": "upsert 100,000 keys",
         "parquet": "write Parquet in 8 partitions",
-        "avro": "count Avro by key, decoding all columns",
-        "avro-key": "count Avro by key, decoding only the key",
+        "avro": "count Avro by key, decoded by the program",
+        "avro-nodes": "count Avro by key, decoded by the nodes",
+        "avro-key": "the same, decoding only the key",
         "csv": "count CSV by key",
     }
 

@@ -68,7 +68,7 @@ func startEndpoints(f *fixtures, query string, in *input, dir string) endpoints 
 		e.startDatabase(f, orderColumns+", PRIMARY KEY (customer)")
 	case "parquet":
 		e.written = func() (oracle.Result, int) { return readParquet(f, data) }
-	case "avro", "avro-key":
+	case "avro", "avro-nodes", "avro-key":
 		registry := registrytest.Start(f)
 		registry.Register(in.topic+"-value", "AVRO", generator.OrderSchema)
 		e.env = append(e.env, "NEXMARK_REGISTRY="+registry.URL, "NEXMARK_SCHEMA="+generator.OrderSchema, "NEXMARK_KEY_SCHEMA="+keySchema)

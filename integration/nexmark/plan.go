@@ -142,7 +142,7 @@ type inputKey struct {
 
 func (r row) input(events int64) inputKey {
 	key := inputKey{Options: generator.Options{Events: events, Large: r.large, Even: r.even}}
-	if format := strings.TrimSuffix(r.query, "-key"); format == "avro" || format == "csv" {
+	if format, _, _ := strings.Cut(r.query, "-"); format == "avro" || format == "csv" {
 		key.orders = format
 	} else if r.ofConnectors() {
 		key.orders = "json"

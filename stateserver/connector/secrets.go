@@ -8,9 +8,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/settings"
 )
 
 // secretPrefix is how the names of the variables begin that a job may name.
@@ -18,8 +19,6 @@ const secretPrefix = "HOLDFAST_SECRET_"
 
 // maxSecretBytes bounds a file that a property names.
 const maxSecretBytes = 64 << 10
-
-var reference = regexp.MustCompile(`\$\{(env|file):([^}]*)\}`)
 
 // Secrets fills references in properties. Whoever submits a job chooses the references
 // and the brokers that learn their values, so only what the owner of the node has meant
@@ -30,22 +29,7 @@ type Secrets struct {
 
 // Resolve replaces the references to secrets in properties. Errors never contain a value.
 func (r Secrets) Resolve(given map[string]string) (map[string]string, error) {
-	out := make(map[string]string, len(given))
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		var failed error
-		out[name] = reference.ReplaceAllStringFunc(given[name], func(ref string) string {
-			m := reference.FindStringSubmatch(ref)
-			v, err := r.value(m[1], m[2])
-			if err != nil {
-				failed = fmt.Errorf("property %s: %w", name, err)
-			}
-			return v
-		})
-		if failed != nil {
-			return nil, failed
-		}
-	}
-	return out, nil
+	return settings.ResolveSecrets(given, r.value)
 }
 
 func (r Secrets) value(kind, name string) (string, error) {
@@ -104,7 +88,7 @@ func (r Secrets) file(name string) (string, error) {
 // Named lists the secrets that properties refer to, each as env:NAME or file:NAME, with NAME relative to the directory.
 func (r Secrets) Named(properties map[string]string) (secrets []string) {
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		for _, m := range reference.FindAllStringSubmatch(properties[name], -1) {
+		for _, m := range settings.SecretReference.FindAllStringSubmatch(properties[name], -1) {
 			if below, err := filepath.Rel(r.Directory, m[2]); m[1] == "file" && filepath.IsAbs(m[2]) && err == nil {
 				m[2] = below
 			}
@@ -127,7 +111,9 @@ func CheckVariables(properties map[string]string) (problems []error) {
 }
 
 // IsReference reports whether a value consists of one reference to a secret.
-func IsReference(value string) bool { return value != "" && reference.FindString(value) == value }
+func IsReference(value string) bool {
+	return value != "" && settings.SecretReference.FindString(value) == value
+}
 
 // Fingerprint tells properties apart without keeping secrets.
 func Fingerprint(props map[string]string) string {

@@ -44,7 +44,7 @@ func (b *planner) encodingSink(k *simplev1.KafkaSink) (_ *encodingSink, err erro
 	if err != nil {
 		return nil, err
 	}
-	return s, awaitRegistry(b.session.working, b.session.log, func() error {
+	return s, messageformat.AwaitRegistry(b.session.working, b.session.log, func() error {
 		schemas, err := format.Fetch(b.session.working, env)
 		s.encoders.New = func() any { return schemas.NewEncoder() }
 		return err

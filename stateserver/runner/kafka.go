@@ -5,11 +5,14 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/clients/go/kafka/decoding"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
+	"github.com/holdfast-io/holdfast/internal/rows/registry"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 func (b *planner) kafkaSource(k *simplev1.KafkaSource) (source.Source, error) {
@@ -42,6 +45,26 @@ func (b *planner) kafkaSource(k *simplev1.KafkaSource) (source.Source, error) {
 		return b.decodingSource(src, format)
 	}
 	return src, nil
+}
+
+// decodingSource returns a Kafka source whose records are rows (rule S23).
+func (b *planner) decodingSource(src *kafka.Source, properties map[string]string) (source.Source, error) {
+	format, err := messageformat.ForSource(properties)
+	if err != nil {
+		return nil, err
+	}
+	env, err := b.registry(properties, format.Registry(), false)
+	return decoding.NewSource(src, properties, decoding.WithHTTPClient(env.HTTP), decoding.WithSecrets(env.Resolve)), err
+}
+
+// registry returns the way to a format's registry, if the job may use it and the format's secrets.
+func (b *planner) registry(format map[string]string, url string, registers bool) (registry.Env, error) {
+	node := b.session.cfg.Node()
+	err := node.MayUse(b.session.ctx, b.job, format, connector.RegistryPlaces(url, registers)...)
+	if err == nil {
+		_, err = node.Connectors().Env.Secrets.Resolve(format) // refuses a secret that the node lacks
+	}
+	return node.Connectors().Env.Registry(), err
 }
 
 // properties are those with which this node connects for the program (rule S19).

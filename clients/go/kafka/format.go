@@ -8,7 +8,7 @@ import (
 )
 
 // WithFormat returns a source whose records the nodes read and decode, as with [Source.OnNodes]. Deserialize them with
-// holdfast.FromRow.
+// holdfast.FromRow. Package decoding does the same in the program, with less processor time.
 func (s *Source) WithFormat(f format.Format) *Source {
 	c := s.OnNodes()
 	c.format = f

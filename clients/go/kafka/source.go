@@ -228,6 +228,9 @@ func (s *Source) Spec() (source.Spec, error) {
 // and it goes into the replicated log.
 func (s *Source) spec() source.Spec {
 	p := s.properties.only(shownOfSource)
+	if s.format != nil {
+		p["format"] = s.format["format"]
+	}
 	if s.starting != nil {
 		s.starting.show(p, "scan.startup")
 	}

@@ -3,7 +3,7 @@ package oracle
 import "github.com/holdfast-io/holdfast/integration/nexmark/generator"
 
 // ConnectorQueries are the names of the queries over orders. A program runs such a query twice, over the same orders.
-var ConnectorQueries = []string{"append", "upsert", "parquet", "avro", "avro-key", "csv"}
+var ConnectorQueries = []string{"append", "upsert", "parquet", "avro", "avro-nodes", "avro-key", "csv"}
 
 // Digest is the SQL, for PostgreSQL and DuckDB, that makes a Result of the rows that a query has written. Every column counts in the sum.
 const Digest = `count(*) || ' ' || sum(id + customer + quantity + (amount * 100)::bigint + (discount * 100)::bigint + paid::int +
@@ -31,5 +31,8 @@ func ExpectOfOrders(n, passes int64) map[string]Result {
 		newest.add(sum)
 	}
 	total := func(r Result) Result { return Result{passes * r.Count, passes * r.Sum} }
-	return map[string]Result{"append": total(all), "upsert": total(newest), "parquet": total(all), "avro": total(counted), "avro-key": total(counted), "csv": total(counted)}
+	return map[string]Result{
+		"append": total(all), "upsert": total(newest), "parquet": total(all),
+		"avro": total(counted), "avro-nodes": total(counted), "avro-key": total(counted), "csv": total(counted),
+	}
 }

@@ -19,6 +19,9 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 	if n.OnNodes != nil {
 		return fromNodes(env, n, deserialize)
 	}
+	if rows, ok := src.(interface{ HasTimeColumn() bool }); ok {
+		n.Timed = rows.HasTimeColumn()
+	}
 	s := StreamOf[T](env, n)
 	n.Build = func(b *Builder) (func(*slot.Run) (int, error), error) {
 		here := b.Place(uid)

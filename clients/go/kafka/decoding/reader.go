@@ -1,4 +1,4 @@
-package runner
+package decoding
 
 import (
 	"context"
@@ -6,86 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
-	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
-	"github.com/holdfast-io/holdfast/internal/rows/registry"
-	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 // decodedBytes ends a batch early, because rows can be far larger than their messages.
 const decodedBytes = 4 << 20
-
-// registry returns the way to a format's registry, if the job may use it and the format's secrets.
-func (b *planner) registry(format map[string]string, url string, registers bool) (registry.Env, error) {
-	node := b.session.cfg.Node()
-	err := node.MayUse(b.session.ctx, b.job, format, connector.RegistryPlaces(url, registers)...)
-	if err == nil {
-		_, err = node.Connectors().Env.Secrets.Resolve(format) // refuses a secret that the node lacks
-	}
-	return node.Connectors().Env.Registry(), err
-}
-
-// registryIsAway reports whether the error of a format may end by itself.
-func registryIsAway(err error) bool {
-	return err != nil && !errors.As(err, new(*rows.Rejection)) && !errors.As(err, new(*rows.Mismatch))
-}
-
-// awaitRegistry repeats a call of a format until the registry answers or ctx ends.
-func awaitRegistry(ctx context.Context, log *slog.Logger, call func() error) error {
-	pause := backoff.ExponentialBackOff{InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.2, Multiplier: 2, MaxInterval: 10 * time.Second}
-	for logged := (time.Time{}); ctx.Err() == nil; {
-		err := call()
-		if !registryIsAway(err) {
-			return err
-		}
-		if time.Since(logged) > time.Minute && ctx.Err() == nil {
-			log.Warn("waiting for the Schema Registry", "error", err)
-			logged = time.Now()
-		}
-		select {
-		case <-time.After(pause.NextBackOff()):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err()
-}
-
-// decodingSource is a Kafka source whose records are rows (rule S23).
-type decodingSource struct {
-	*kafka.Source
-	format *messageformat.Source
-	env    registry.Env
-}
-
-func (b *planner) decodingSource(src *kafka.Source, properties map[string]string) (source.Source, error) {
-	format, err := messageformat.ForSource(properties)
-	if err != nil {
-		return nil, err
-	}
-	env, err := b.registry(properties, format.Registry(), false)
-	return decodingSource{src, format, env}, err
-}
-
-// AsTable returns the source for the table of a join. The method of the embedded source would drop the format.
-func (s decodingSource) AsTable() source.Source {
-	s.Source = s.Source.AsTable().(*kafka.Source)
-	return s
-}
-
-// Open implements source.Source.
-func (s decodingSource) Open(ctx context.Context, options source.OpenOptions) (source.Reader, error) {
-	r, err := s.Source.Open(ctx, options)
-	if err != nil {
-		return nil, err
-	}
-	return &decodingReader{kafkaReader: r.(kafkaReader), decoder: s.format.NewDecoder(s.env), splits: slices.Clone(options.Splits), log: options.Logger}, nil
-}
 
 type kafkaReader interface {
 	source.Reader
@@ -94,7 +22,7 @@ type kafkaReader interface {
 	source.EndWatcher
 }
 
-type decodingReader struct {
+type reader struct {
 	kafkaReader
 	decoder *messageformat.Decoder
 	splits  []source.Split
@@ -108,13 +36,13 @@ type decodingReader struct {
 }
 
 // AddSplits implements source.SplitAdder.
-func (r *decodingReader) AddSplits(ctx context.Context, splits []source.Split) error {
+func (r *reader) AddSplits(ctx context.Context, splits []source.Split) error {
 	r.splits = append(r.splits, splits...)
 	return r.kafkaReader.AddSplits(ctx, splits)
 }
 
 // Positions implements source.Reader. They never pass a record that waits to be decoded.
-func (r *decodingReader) Positions(dst []source.Position) []source.Position {
+func (r *reader) Positions(dst []source.Position) []source.Position {
 	all := r.kafkaReader.Positions(dst)
 	if r.done < r.polled.Len() {
 		copy(all[len(dst):], r.positions)
@@ -123,7 +51,7 @@ func (r *decodingReader) Positions(dst []source.Position) []source.Position {
 }
 
 // Poll implements source.Reader, but waits for as long as the registry is away. Checkpoints do not depend on its return.
-func (r *decodingReader) Poll(ctx context.Context, b *source.Batch, most int) error {
+func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	if r.done == r.polled.Len() {
 		r.polled.Reset()
 		r.positions, r.done = r.kafkaReader.Positions(r.positions[:0]), 0
@@ -137,8 +65,8 @@ func (r *decodingReader) Poll(ctx context.Context, b *source.Batch, most int) er
 		if err != nil && b.Len() > start {
 			return nil // the next call meets the error again
 		}
-		if registryIsAway(err) {
-			err = awaitRegistry(ctx, r.log, func() error { return r.decodeNext(ctx, b) })
+		if messageformat.RegistryIsAway(err) {
+			err = messageformat.AwaitRegistry(ctx, r.log, func() error { return r.decodeNext(ctx, b) })
 		}
 		if err != nil && ctx.Err() != nil {
 			return nil
@@ -150,7 +78,7 @@ func (r *decodingReader) Poll(ctx context.Context, b *source.Batch, most int) er
 }
 
 // decodeNext moves the next record to the batch, unless it returns an error.
-func (r *decodingReader) decodeNext(ctx context.Context, b *source.Batch) error {
+func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	split := r.polled.Split(r.done)
 	record := r.polled.Record(r.done, &r.splits[split])
 	e := source.Entry{

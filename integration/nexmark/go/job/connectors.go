@@ -8,6 +8,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/filesystem"
 	"github.com/holdfast-io/holdfast/clients/go/format"
+	"github.com/holdfast-io/holdfast/clients/go/kafka/decoding"
 	"github.com/holdfast-io/holdfast/clients/go/postgres"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -29,7 +30,8 @@ var connectorQueries = map[string]func(pass){
 	"parquet": func(p pass) {
 		p.write(filesystem.NewSink(inData(p.name), format.Parquet().WithColumns(format.ColumnsOf[order]())).PartitionBy("country"))
 	},
-	"avro": func(p pass) { countBy(p, topicOf(p.Run).WithFormat(registry()), customerOf) },
+	"avro":       func(p pass) { countBy(p, decoding.NewSource(topicOf(p.Run), registry()), customerOf) },
+	"avro-nodes": func(p pass) { countBy(p, topicOf(p.Run).WithFormat(registry()), customerOf) },
 	"avro-key": func(p pass) {
 		type key struct {
 			Customer int64 `json:"customer"`

@@ -119,11 +119,11 @@ public class Connectors {
             case "upsert" -> orders().sinkTo(insert(pass, UPSERT).buildAtLeastOnce(
                     new JdbcConnectionOptions.JdbcConnectionOptionsBuilder().withUrl(DATABASE).build()));
             case "parquet" -> ParquetFiles.write(orders(), new Path(DATA, pass));
-            case "avro" -> count(avroCustomers(KnownSchema.SCHEMA));
+            case "avro", "avro-nodes" -> count(avroCustomers(KnownSchema.SCHEMA));
             case "avro-key" -> count(avroCustomers(new Schema.Parser().parse(System.getenv("NEXMARK_KEY_SCHEMA"))));
             case "csv" -> count(file().map(order -> order.customer));
             default -> throw new IllegalArgumentException(
-                    "the query must be append, upsert, parquet, avro, avro-key or csv, got " + args[2]);
+                    "the query must be append, upsert, parquet, avro, avro-nodes, avro-key or csv, got " + args[2]);
         }
         env.execute(args[5] + "-" + pass);
     }

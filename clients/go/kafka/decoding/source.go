@@ -1,0 +1,90 @@
+// Package decoding reads a Kafka topic in a format, and decodes its records in the program.
+//
+// [kafka.Source.WithFormat] gives the same rows, but leaves the work to the nodes. This package saves the way through them, and they need
+// no access to the topic or the Schema Registry. In return, the program links the libraries of all formats.
+package decoding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/format"
+	"github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
+	"github.com/holdfast-io/holdfast/internal/rows/registry"
+)
+
+// registryTimeout bounds one request to a registry.
+const registryTimeout = 30 * time.Second
+
+type rowSource struct {
+	*kafka.Source
+	format *messageformat.Source
+	env    registry.Env
+	err    error // for Spec to report
+}
+
+// Option changes how a source reaches its Schema Registry.
+type Option func(*rowSource)
+
+// WithHTTPClient sets the client for requests to the registry.
+func WithHTTPClient(c *http.Client) Option { return func(s *rowSource) { s.env.HTTP = c } }
+
+// WithSecrets sets the function that replaces the references to secrets in properties. It is called for each request to the registry.
+// By default, ${env:NAME} is a variable of the program and ${file:PATH} is one of its files.
+func WithSecrets(resolve func(properties map[string]string) (map[string]string, error)) Option {
+	return func(s *rowSource) { s.env.Resolve = resolve }
+}
+
+// NewSource returns a source that decodes the records of src to rows. Deserialize them with holdfast.FromRow.
+func NewSource(src *kafka.Source, f format.Format, options ...Option) source.Source {
+	client := &http.Client{Transport: http.DefaultTransport, Timeout: registryTimeout}
+	s := rowSource{Source: src, env: registry.Env{HTTP: client, Resolve: localSecrets}}
+	for _, set := range options {
+		set(&s)
+	}
+	if src.ForNodes() != nil {
+		s.err = errors.New("decoding.NewSource reads in the program, so its source must have neither OnNodes nor WithFormat")
+	} else if s.format, s.err = messageformat.ForSource(f); s.err == nil {
+		_, s.err = s.env.Resolve(f)
+	}
+	return s
+}
+
+// Spec implements source.Source.
+func (s rowSource) Spec() (source.Spec, error) {
+	if s.err != nil {
+		return source.Spec{}, fmt.Errorf("%w: %w", source.ErrPermanent, s.err)
+	}
+	spec, err := s.Source.Spec()
+	if err == nil {
+		spec.Properties["format"] = s.format.Format
+	}
+	return spec, err
+}
+
+// HasTimeColumn reports whether the format reads event time from a column, which gives the job event time.
+func (s rowSource) HasTimeColumn() bool { return s.err == nil && s.format.EventTime != "" }
+
+// AsTable returns the source for the table of a join. The method of the embedded source would drop the format.
+func (s rowSource) AsTable() source.Source {
+	s.Source = s.Source.AsTable().(*kafka.Source)
+	return s
+}
+
+// Open implements source.Source.
+func (s rowSource) Open(ctx context.Context, options source.OpenOptions) (source.Reader, error) {
+	if s.err != nil {
+		return nil, s.err
+	}
+	r, err := s.Source.Open(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	return &reader{kafkaReader: r.(kafkaReader), decoder: s.format.NewDecoder(s.env), splits: slices.Clone(options.Splits), log: options.Logger}, nil
+}

@@ -1,0 +1,37 @@
+package messageformat
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// RegistryIsAway reports whether the error of a format may end by itself.
+func RegistryIsAway(err error) bool {
+	return err != nil && !errors.As(err, new(*rows.Rejection)) && !errors.As(err, new(*rows.Mismatch))
+}
+
+// AwaitRegistry repeats a call of a format until the registry answers or ctx ends.
+func AwaitRegistry(ctx context.Context, log *slog.Logger, call func() error) error {
+	pause := backoff.ExponentialBackOff{InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.2, Multiplier: 2, MaxInterval: 10 * time.Second}
+	for logged := (time.Time{}); ctx.Err() == nil; {
+		err := call()
+		if !RegistryIsAway(err) {
+			return err
+		}
+		if time.Since(logged) > time.Minute && ctx.Err() == nil {
+			log.Warn("waiting for the Schema Registry", "error", err)
+			logged = time.Now()
+		}
+		select {
+		case <-time.After(pause.NextBackOff()):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
