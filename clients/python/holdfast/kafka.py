@@ -23,7 +23,7 @@ from .kafkareader import Reader
 from .offsets import KafkaOffsetsInitializer
 
 DISCOVERY, COMMIT = "partition.discovery.interval.ms", "commit.offsets.on.checkpoint"
-SHOWN = ("bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level")  # no secrets: they go into the log
+SHOWN = ("bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level", "format")  # no secrets: they go into the log
 QUEUE_BACKOFF_MS = 10  # librdkafka's own second lets it fetch only one full queue a second, about 100,000 records
 RESET = {
     "latest": "latest", "largest": "latest", "end": "latest", "earliest": "earliest", "smallest": "earliest",

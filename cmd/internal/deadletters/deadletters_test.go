@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/encoding/prototext"
@@ -109,6 +110,28 @@ func TestReplay_CopiesEachRecordOnce(t *testing.T) {
 	}
 	if got := strings.Join(keys, " "); got != "orders/2 orders/1 orders/3 retries/4" {
 		t.Errorf("the topics have %s", got)
+	}
+}
+
+// D5.
+func TestReplay_CopiesTheOriginalOfADecodedRecord(t *testing.T) {
+	r := startRig(t)
+	r.job.Spec.Operators[0].Source.Properties["format"] = "registry"
+	for _, value := range []string{"expired", "first", "good", "second"} {
+		r.write(&kgo.Record{Topic: "orders", Partition: 1, Value: []byte(value), Headers: []kgo.RecordHeader{{Key: "schema", Value: []byte("7")}}})
+	}
+	_, err := kadm.NewClient(r.client).DeleteRecords(t.Context(), kadm.Offsets{"orders": {1: {At: 1}}})
+	require.NoError(t, err)
+	r.write(letter(0), letter(3), letter(1), letter(4, "topic", "payroll"), letter(99))
+	if got, want := r.replay(Options{To: "retries"}), "0:unreplayable 1:ready 3:ready 4:held 99:unreplayable"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	var copies []string
+	for _, x := range r.records("retries") {
+		copies = append(copies, fmt.Sprintf("%s %s", x.Value, x.Headers[0]))
+	}
+	if slices.Sort(copies); !slices.Equal(copies, []string{"first {schema 7}", "second {schema 7}"}) {
+		t.Errorf("the copies are %q", copies)
 	}
 }
 

@@ -91,6 +91,11 @@ func (j *Job) sourceOf(topic string) *holdfastv1.Operator {
 	return nil
 }
 
+// decodes reports whether a source has a format, so that its letters have rows instead of the bytes in its topics.
+func decodes(source *holdfastv1.Operator) bool {
+	return source.GetSource().GetProperties()[chain.FormatProperty] != ""
+}
+
 // unreplayable returns why a letter can never be replayed, or "".
 func unreplayable(l Letter) string {
 	switch {
@@ -113,6 +118,8 @@ func (j *Job) held(l Letter, from topic) string {
 		return "the job does not read the record's topic; name another topic with --to"
 	case j.To == "" && source.Source.Properties[bootstrapServers] != from.brokers:
 		return "the source names other brokers than the dead-letter topic; name a topic on the cluster of the letters with --to"
+	case decodes(source) && j.sourceOf(origin.Topic).GetSource().GetProperties()[bootstrapServers] != from.brokers:
+		return "the source has a format, so a replay needs the original record, but the job does not read its topic on the cluster of the letters"
 	case j.mayReadAgain(origin):
 		return "no checkpoint is past the record yet, so the job may still read it again"
 	case j.AcceptRepeated:

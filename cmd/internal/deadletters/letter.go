@@ -2,10 +2,10 @@
 package deadletters
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -77,14 +77,18 @@ func (l Letter) digest() digest {
 	return digest(sum[:])
 }
 
-// original returns the failed record, addressed to its own partition, or by its key to another topic.
-func (l Letter) original(to string) *kgo.Record {
+// copyOf returns a copy of the letter's failed record, addressed to its own partition, or by its key to another topic.
+func (l Letter) copyOf(failed *kgo.Record, to string) *kgo.Record {
 	from := l.Origin()
-	r := &kgo.Record{Topic: cmp.Or(to, from.Topic), Partition: from.Partition, Key: l.Key, Value: l.Value, Timestamp: l.Timestamp}
+	r := &kgo.Record{Topic: cmp.Or(to, from.Topic), Partition: from.Partition, Key: bytes.Clone(failed.Key), Value: bytes.Clone(failed.Value), Timestamp: failed.Timestamp}
 	if r.Topic != from.Topic {
 		r.Partition = -1
 	}
-	r.Headers = slices.DeleteFunc(slices.Clone(l.Headers), func(h kgo.RecordHeader) bool { return strings.HasPrefix(h.Key, headerPrefix) || h.Key == replayHeader })
+	for _, h := range failed.Headers { // cloned too, so that the copy does not hold a whole fetch in memory
+		if !strings.HasPrefix(h.Key, headerPrefix) && h.Key != replayHeader {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)})
+		}
+	}
 	r.Headers = append(r.Headers, kgo.RecordHeader{Key: replayHeader, Value: []byte(l.Header("job"))})
 	return r
 }

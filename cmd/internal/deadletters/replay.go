@@ -26,7 +26,7 @@ func (j *Job) Replay(ctx context.Context, done func(Letter)) error {
 			return err
 		}
 		defer client.Close()
-		r := &replay{client: client, from: t, to: j.To, done: done}
+		r := &replay{client: client, job: j, from: t, originals: newOriginals(j.properties(t)), done: done}
 		if err := r.begin(ctx); err != nil {
 			return err
 		}
@@ -53,12 +53,14 @@ func (j *Job) producer(t topic) (*kgo.Client, error) {
 
 // replay copies the letters of one topic.
 type replay struct {
-	client *kgo.Client
-	from   topic
-	to     string
-	done   func(Letter)
-	batch  []Letter
-	bytes  int
+	client    *kgo.Client
+	from      topic
+	job       *Job
+	originals *originals
+	done      func(Letter)
+	batch     []Letter
+	records   []*kgo.Record // a copy and a receipt for each letter of the batch
+	bytes     int
 }
 
 // begin creates the topic of receipts if it is missing, and fences other replays (D2).
@@ -84,12 +86,22 @@ func (r *replay) begin(ctx context.Context) error {
 	}
 }
 
-func (r *replay) add(ctx context.Context, l Letter) error {
+func (r *replay) add(ctx context.Context, l Letter) (err error) {
+	failed := l.Record
+	if l.Status == Ready && decodes(r.job.sourceOf(cmp.Or(r.job.To, l.Origin().Topic))) {
+		if failed, err = r.originals.read(ctx, *l.Origin()); errors.Is(err, errGone) {
+			l.Status, l.Reason = Unreplayable, "the source has a format, and its topic no longer has the original record"
+		} else if err != nil {
+			return fmt.Errorf("read the original record %s: %w", l.Origin(), err)
+		}
+	}
 	if l.Status != Ready {
 		r.done(l)
 		return nil
 	}
-	r.batch, r.bytes = append(r.batch, l), r.bytes+len(l.Key)+len(l.Value)
+	receipt := &kgo.Record{Topic: r.from.receipts(), Key: fmt.Appendf(nil, "%x", l.digest()), Value: fmt.Appendf(nil, "%s %s", l.Header("job"), l.Origin())}
+	r.records = append(r.records, l.copyOf(failed, r.job.To), receipt)
+	r.batch, r.bytes = append(r.batch, l), r.bytes+len(failed.Key)+len(failed.Value)
 	if len(r.batch) < batchLetters && r.bytes < batchBytes {
 		return nil
 	}
@@ -98,12 +110,7 @@ func (r *replay) add(ctx context.Context, l Letter) error {
 
 // commit writes the copies of the batch together with their receipts (D1).
 func (r *replay) commit(ctx context.Context) error {
-	var records []*kgo.Record
-	for _, l := range r.batch {
-		receipt := &kgo.Record{Topic: r.from.receipts(), Key: fmt.Appendf(nil, "%x", l.digest()), Value: fmt.Appendf(nil, "%s %s", l.Header("job"), l.Origin())}
-		records = append(records, l.original(r.to), receipt)
-	}
-	switch err := r.transact(ctx, records); {
+	switch err := r.transact(ctx, r.records); {
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
 		return fmt.Errorf("another replay has taken over: %w", err)
 	case err != nil:
@@ -112,7 +119,7 @@ func (r *replay) commit(ctx context.Context) error {
 	for _, l := range r.batch {
 		r.done(l)
 	}
-	r.batch, r.bytes = nil, 0
+	r.batch, r.records, r.bytes = nil, nil, 0
 	return nil
 }
 
