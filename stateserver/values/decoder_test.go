@@ -129,3 +129,13 @@ func FuzzDecoder(f *testing.F) {
 		}
 	})
 }
+
+func TestExactValue_KeepsTheDigitsOfDecimals(t *testing.T) {
+	for stored, want := range map[string]string{
+		` {"$Decimal":"32.50"}`: `"32.50"`, ` [2.5,{"$Decimal":"0.10"},{"$time":"12:30:00"}]`: `[2.5,"0.10","12:30:00"]`,
+	} {
+		if got, err := json.Marshal(exactValue([]byte(stored))); err != nil || string(got) != want {
+			t.Errorf("%s became %s, %v; want %s", stored, got, err, want)
+		}
+	}
+}

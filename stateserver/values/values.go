@@ -144,6 +144,18 @@ func plainJSON(text json.RawMessage) json.RawMessage {
 	return pythonScalar.ReplaceAll(bytes.TrimSpace(text), []byte("$1$2"))
 }
 
+// decimal is a string in JSON, and has no quotes in text.
+type decimal string
+
+// exactValue replaces those objects by strings, as in rows, because readers of JSON would round a number and drop its trailing zeros.
+func exactValue(text json.RawMessage) any {
+	text = bytes.TrimSpace(text)
+	if m := pythonScalar.FindSubmatch(text); m != nil && len(m[0]) == len(text) && m[1] != nil {
+		return decimal(m[1])
+	}
+	return json.RawMessage(pythonScalar.ReplaceAllFunc(text, func(object []byte) []byte { return object[bytes.IndexByte(object, ':')+1 : len(object)-1] }))
+}
+
 // Text prints a decoded value in a table cell: text as it is where it is
 // printable, else quoted.
 func Text(v any) string {

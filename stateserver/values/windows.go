@@ -150,5 +150,5 @@ func result(kind string, accumulator any) any {
 	if kind == "average" && json.Unmarshal(text, &mean) == nil && mean.Count >= 1 {
 		return mean.Sum / mean.Count
 	}
-	return plainJSON(text)
+	return exactValue(text)
 }
