@@ -45,8 +45,8 @@ type splitTime struct {
 	splitProgress
 	sent splitProgress
 	told bool
-	// maxOffset is that of the record with the highest timestamp.
-	maxOffset int64
+	// maxOrigin is the record with the highest timestamp.
+	maxOrigin Origin
 	// Of a table: loadUntil is where the split ended when that was first known, -1 before. wasAtEnd is set once it has been read that far.
 	loadUntil int64
 	wasAtEnd  bool
@@ -74,7 +74,7 @@ func (s *sourceTimes) grow(n int) {
 func (s *sourceTimes) follow(split int) {
 	for i := range s.splits {
 		to, from := &s.splits[i], &s.splits[split]
-		to.max, to.shown, to.maxOffset = from.max, from.shown, from.maxOffset
+		to.max, to.shown, to.maxOrigin = from.max, from.shown, from.maxOrigin
 	}
 }
 

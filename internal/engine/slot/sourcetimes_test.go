@@ -69,7 +69,7 @@ func TestSourceTimes_WrongTimestampsAreNamed(t *testing.T) {
 		"nanoseconds":         {times: []int64{now * 1e6}, strict: true, max: now * 1e6, shown: now * 1e6, kind: "timestamps-ahead", text: "looks like nanoseconds"},
 		"seconds":             {times: []int64{now / 1000}, max: now / 1000, shown: now / 1000, kind: "timestamps-in-seconds", text: "multiply it by 1000"},
 		"one makes others late": {
-			times: []int64{now - hour, now, now - hour}, max: now, shown: now, kind: "out-of-order", text: "in[0] offset 2 has the time 2027-01-15T07:00:00Z, but offset 1 before it",
+			times: []int64{now - hour, now, now - hour}, max: now, shown: now, kind: "out-of-order", text: "in[0] offset 2 has the time 2027-01-15T07:00:00Z, but in[0] offset 1 before it",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

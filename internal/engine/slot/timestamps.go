@@ -26,7 +26,7 @@ func (s *sourceTimes) note(i, to int) {
 			continue
 		}
 		if at > split.max {
-			split.max, split.maxOffset = at, r.batch.Offset(r.from+i)
+			split.max, split.maxOrigin = at, r.Origin(i)
 		} else if uint64(split.max-at) > disorder && at != noTime {
 			s.noticeDisorder(i, split)
 			disorder = math.MaxUint64
@@ -74,8 +74,8 @@ func (s *sourceTimes) noticeSeconds(i int, now int64) {
 
 func (s *sourceTimes) noticeDisorder(i int, split *splitTime) {
 	s.a.notice(s.a.assign.GetOperatorUid(), "out-of-order", fmt.Sprintf(
-		"%s has the time %s, but offset %d before it has %s. That is more than the out-of-orderness of %s, so records may be late: raise it in the watermark strategy",
-		s.a.records.Origin(i), ShownTime(s.a.records.time(i)), split.maxOffset, ShownTime(split.max), time.Duration(s.a.assign.GetMaxOutOfOrdernessMs())*time.Millisecond))
+		"%s has the time %s, but %s before it has %s. That is more than the out-of-orderness of %s, so records may be late: raise it in the watermark strategy",
+		s.a.records.Origin(i), ShownTime(s.a.records.time(i)), split.maxOrigin, ShownTime(split.max), time.Duration(s.a.assign.GetMaxOutOfOrdernessMs())*time.Millisecond))
 }
 
 // ShownTime formats a time in ms since 1970 for people.
