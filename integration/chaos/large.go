@@ -28,12 +28,15 @@ type Large struct {
 	stop   func() // ends the flow of records
 
 	rescales, versions int
+	remoteReads        float64
+	readsByPid         map[int]float64
 }
 
 // StartLarge starts the job and fills its state.
 func StartLarge(x *Chaos) *Large {
 	x.T.Helper()
 	l := &Large{Run: NewRun(x.T, x.C, x.K, x.Plan.Seed, partitions, largeKeys, x.Job.Guarantee), random: x.Plan.rand(-1)}
+	l.readsByPid = map[int]float64{}
 	j := &l.Job
 	j.Backend, j.Directory, j.Ballast = "rocksdb", x.C.CheckpointDir(j.Name), largeBallast
 	j.KeyBy, j.Parallelism, j.Slots = true, 2, 4
@@ -68,8 +71,8 @@ func (l *Large) Step() {
 	l.T.Helper()
 	l.WaitRunning(0)
 	l.WaitProgress()
+	l.countRemoteReads()
 	l.slowDownloads()
-	defer l.C.Heal()
 	if l.rescales < 2*l.versions-1 {
 		l.rescale()
 	} else {
@@ -77,7 +80,8 @@ func (l *Large) Step() {
 	}
 }
 
-// slowDownloads throttles the links between the nodes. On one machine a download would otherwise end before the first read.
+// slowDownloads throttles the links between the nodes, until a fault heals them. On one machine a
+// download would otherwise end before the first read.
 func (l *Large) slowDownloads() {
 	for a := range l.C.Size() {
 		for b := range l.C.Size() {
@@ -132,21 +136,30 @@ func (l *Large) waitChanged() {
 		return nil
 	})
 	l.WaitRunning(0)
-	remote := 0.0
+	l.T.Logf("the large job runs %s, after %.0f remote reads", want, l.remoteReads)
+}
+
+// countRemoteReads adds the reads of tables that the nodes had not downloaded yet. It misses those of a node that was killed since its last call.
+func (l *Large) countRemoteReads() {
 	for i := range l.C.Size() {
-		remote += l.C.Metrics(i)["holdfast_stateserver_state_remote_bytes"]
+		pid, n := l.C.Pid(i), l.C.Metrics(i)["holdfast_stateserver_state_remote_reads_total"]
+		l.remoteReads, l.readsByPid[pid] = l.remoteReads+n-l.readsByPid[pid], n
 	}
-	l.T.Logf("the large job runs %s; %.0f MiB are not downloaded yet", want, remote/(1<<20))
 }
 
 // Judge lets the job read most of its keys once more, and compares its state and output with the input.
 func (l *Large) Judge() {
 	l.T.Helper()
 	l.stop()
+	l.C.Heal()
 	l.Feed.Produce(2 * largeKeys)
 	l.Feed.Flush()
 	_, v := l.Finish()
-	l.T.Logf("the large job, after %d rescales and %d versions: %+v", l.rescales, l.versions, v)
+	l.countRemoteReads()
+	l.T.Logf("the large job, after %d rescales, %d versions and %.0f remote reads: %+v", l.rescales, l.versions, l.remoteReads, v)
+	if l.remoteReads == 0 && l.versions > l.C.Size() {
+		l.T.Error("no restore of the large job was lazy")
+	}
 	if err := v.Err(l.Job.Guarantee); err != nil {
 		l.T.Errorf("the large job: %v", err)
 	}

@@ -164,6 +164,7 @@ func (r *Reader) reopen(failed *descriptor, err error) (*descriptor, error) {
 func (f *File) readRemote(ctx context.Context, p []byte, offset int64) error {
 	f.e.reads.Add(1)
 	f.s.mu.Lock()
+	f.s.remoteReads++
 	trusted := time.Now().After(f.s.distrustUntil)
 	f.s.mu.Unlock()
 	if trusted && f.fromPeers(ctx, func(peer Peer) error { return f.readPeer(ctx, peer, p, offset) }) {

@@ -52,6 +52,8 @@ type Store struct {
 	mu      sync.Mutex
 	entries map[Hash]*entry
 	running int // download workers
+	// remoteReads is Usage.RemoteReads.
+	remoteReads int64
 	// silent has the time until which a peer is not asked. No peer is asked for ranges until distrustUntil.
 	silent        map[string]time.Time
 	distrustUntil time.Time
@@ -253,12 +255,15 @@ func (s *Store) sync(before time.Time) {
 type Usage struct {
 	// Local is what the disk has. Missing is what running subtasks have to read from elsewhere, and MissingStandby what a keeper lacks.
 	Local, Missing, MissingStandby int64
+	// RemoteReads counts the ranges that were requested from peers or the storage.
+	RemoteReads int64
 }
 
 // Usage returns the current sizes.
 func (s *Store) Usage() (u Usage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	u.RemoteReads = s.remoteReads
 	for _, e := range s.entries {
 		switch _, need := e.need(); {
 		case e.path != "":
