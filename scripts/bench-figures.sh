@@ -28,7 +28,7 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python connectors large-state)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python connectors avro large-state)
 # The groups of integration/nexmark/README.md that are published. Quix Streams gets fewer events, because it takes minutes for more.
 nexmark=(
   'nodes,nodes-released/idle/2000000/3'
@@ -51,8 +51,8 @@ for name in "${@:-${order[@]}}"; do
     go run ./integration/nexmark -report "docs/figures/$name.json" ${NEXMARK_ARGS:-} "${groups[@]}"
     continue
   fi
-  if [ "$name" = connectors ]; then
-    make -s bench-connectors NEXMARK_ARGS="-report docs/figures/connectors.json ${NEXMARK_ARGS:-}"
+  if [[ $name == connectors || $name == avro ]]; then
+    make -s "bench-$name" NEXMARK_ARGS="-report docs/figures/$name.json ${NEXMARK_ARGS:-}"
     continue
   fi
   if [ "$name" = large-state ]; then

@@ -189,6 +189,10 @@ def connectors() -> str:
     """The rates of the connectors against those of their peers."""
     if not (report := result("connectors")):
         return ""
+    links = "[Raw result](figures/connectors.json)"
+    if avro := result("avro"):
+        report = report | {part: report[part] + avro[part] for part in ("rows", "ratios")}
+        links += ", and [the run of Avro in the program](figures/avro.json)"
     work = {
         "append": "append to PostgreSQL",
         "upsert": "upsert 100,000 keys",
@@ -211,7 +215,7 @@ def connectors() -> str:
         if r["row"] == name and r["peer"] in ("flink", "quix")
     ]
     head = ["work", "rows", "Holdfast, per core-second", "peer, per core-second", "ratio per core-second", "ratio per second"]
-    parts = [f"{machines({'connectors': report})} [Raw result](figures/connectors.json).", markdown(head, rows)]
+    parts = [f"{machines({'connectors': report})} {links}.", markdown(head, rows)]
     for r in ratios(report, "go", "psql"):
         parts.append(f"The append from Kafka reaches {cell(r['per_second'], 'ratio')} of the rows per second of `psql \\copy` from a CSV file.")
     return "\n\n".join(parts)
