@@ -90,9 +90,9 @@ QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|Operator
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|OurCommands)
 
 .PHONY: test
-test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: about twelve minutes with warm caches
-	scripts/together.sh '$(MAKE) test-python' '$(MAKE) test-short test-quick-librdkafka test-conformance test-compat'
-	$(MAKE) test-generated
+test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: under eight minutes with warm caches
+	scripts/together.sh '$(MAKE) test-short' '$(MAKE) test-compat TEST_ARGS=-skip=_Rescale'
+	$(MAKE) test-conformance test-generated
 	scripts/together.sh '$(MAKE) test-quick-integration' '$(MAKE) test-quick-e2e'
 
 .PHONY: test-quick-integration
@@ -154,6 +154,10 @@ test-java-cluster: build ## the Java client with nodes and a real Kafka, its exa
 .PHONY: test-examples
 test-examples: build ## every recipe of the cookbook in each of its languages
 	HOLDFAST_TEST_BIN=$(CURDIR)/bin scripts/gotest.sh cookbook $(INTEGRATION_LIMIT) ./integration/e2e/cookbook -- $(CLUSTER_FLAGS) $(TEST_ARGS)
+
+.PHONY: test-compat-rescale
+test-compat-rescale:
+	$(MAKE) test-compat TEST_ARGS=-run=_Rescale
 
 .PHONY: test-compat
 test-compat: build-bench venv-python ## what releases offered to users and what they stored (limit UNIT_LIMIT)
@@ -394,7 +398,11 @@ bench-nexmark: ## queries over auction events in JSON in four languages, beside 
 .PHONY: bench-connectors
 bench-connectors: ## PostgreSQL, Parquet, Avro and CSV beside Flink (FLINK_LIB), psql and Quix Streams: ten minutes
 	go run ./integration/nexmark $(NEXMARK_ARGS) go,flink,psql/append/1000000 go,flink/upsert/600000 go,flink/parquet/1000000 \
-	  go,flink/avro,avro-nodes,avro-key,csv/4000000 python,quix/upsert/300000
+	  go,flink/avro-nodes,avro-key,csv/4000000 python,quix/upsert/300000
+
+.PHONY: bench-avro
+bench-avro: ## Avro that a Go program decodes itself, beside Flink (FLINK_LIB): three minutes
+	go run ./integration/nexmark $(NEXMARK_ARGS) go,flink/avro/4000000/5
 
 .PHONY: bench-backlog
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes
@@ -412,7 +420,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: needs-test check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages lint-examples site test-examples model sample test ## what CI runs: static checks first, tests last
+verify: needs-test check-proto proto-breaking check-alerts lint test-python lint-typescript test-typescript lint-java test-java test-quick-librdkafka lint-packages lint-examples site test-examples model test-compat-rescale sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
