@@ -3,7 +3,7 @@
 #
 # A PATTERN is a package pattern of the go command, or !PATTERN to leave packages out. Packages without
 # tests are left out, so that the last line is an "ok" or a "FAIL" of go test. A tier without any test is
-# an error: a check that checks nothing must not be green.
+# an error: a check that checks nothing must not be green. Vet is left to `make lint`.
 #
 # On a virtual machine whose host is overloaded, processes stand still for seconds, and healthy clusters lose their leaders.
 # If the host took at least 5 % of the processor time during the tier, up to three failed tests run a second time.
@@ -63,7 +63,7 @@ go_test() {
   local status=0 copier
   tee "$work/output" <"$work/pipe" &
   copier=$!
-  timeout --kill-after=20 "$((seconds * 2 + 120))" go test -timeout="$limit" "$@" </dev/null >"$work/pipe" &
+  timeout --kill-after=20 "$((seconds * 2 + 120))" go test -vet=off -timeout="$limit" "$@" </dev/null >"$work/pipe" &
   pid=$!
   trap 'kill -TERM "$pid" 2>/dev/null; wait "$pid"; exit 130' INT TERM
   wait "$pid" || status=$?
