@@ -47,6 +47,7 @@ func (b *Beside) begin() {
 		b.runs = append(b.runs, r)
 	}
 	b.begun++
+	b.feed.Produce(400) // the chaos may end right now, and Finish waits for results
 	b.stop = b.feed.Flow(4, 200*time.Millisecond)
 }
 
