@@ -3,6 +3,7 @@ package e2e
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,8 @@ func TestProcess_TLSRotation(t *testing.T) {
 func TestSecurityPage_CommandsWork(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	top := t.TempDir()
-	cmd := exec.Command("bash", "-euc", readPage(t, filepath.Join(harness.ModuleRoot(t), "docs/security.md"))[0].text)
+	blocks := readPage(t, filepath.Join(harness.ModuleRoot(t), "docs/security.md"))
+	cmd := exec.Command("bash", "-euc", blocks[slices.IndexFunc(blocks, (*block).runs)].text)
 	cmd.Dir = top
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
