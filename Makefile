@@ -108,7 +108,7 @@ test-quick-e2e:
 
 .PHONY: test-short
 test-short:
-	scripts/gotest.sh unit $(UNIT_LIMIT) ./... '!./integration/...' '!./compat/...' '!./clients/conformance/protocol' '!./clients/conformance/simple' '!./clients/conformance/semantics' -- -short $(UNIT_FLAGS) -p=3 $(TEST_ARGS)
+	scripts/gotest.sh unit $(UNIT_LIMIT) ./... '!./integration/...' '!./compat/...' '!./clients/conformance/protocol' '!./clients/conformance/simple' '!./clients/conformance/semantics' -- -short $(UNIT_FLAGS) $(TEST_ARGS)
 
 .PHONY: test-quick-librdkafka
 test-quick-librdkafka:
