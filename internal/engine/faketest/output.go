@@ -61,8 +61,11 @@ func OutputRecords(b *holdfastv1.OutputBatch, topics []string) []sink.Record {
 
 // nullable takes the first cell of a column whose lengths are one too high.
 func nullable(column []byte, length uint32) (cell, rest []byte) {
-	if length == 0 {
+	switch length {
+	case 0:
 		return nil, column
+	case 1: // the column may be nil
+		return []byte{}, column
 	}
 	return column[: length-1 : length-1], column[length-1:]
 }
