@@ -90,7 +90,7 @@ QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|Operator
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|OurCommands)
 
 .PHONY: test
-test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: under eight minutes with warm caches
+test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: about ten minutes with warm caches
 	scripts/together.sh '$(MAKE) test-short' '$(MAKE) test-compat TEST_ARGS=-skip=_Rescale'
 	$(MAKE) test-conformance test-generated
 	scripts/together.sh '$(MAKE) test-quick-integration' '$(MAKE) test-quick-e2e'
