@@ -42,6 +42,6 @@ func (y *yielder) yield() {
 	}
 	y.checkpoint = id
 	for end := time.Now().Add(y.limit); time.Until(end) >= yieldPoll && y.pending() == id; {
-		time.Sleep(yieldPoll)
+		time.Sleep(yieldPoll) // the pause is the purpose: it leaves the processor to the checkpoint
 	}
 }

@@ -32,19 +32,19 @@ const (
 type shop struct {
 	*rig
 	program *harness.Operator
-	// behind is the time by which the clock of a newly started node is set back.
-	behind atomic.Int64
+	// clockLag is how far the clocks of the nodes are set back.
+	clockLag atomic.Int64
 }
 
-func startShop(t *testing.T, behind time.Duration) *shop {
+func startShop(t *testing.T, clockLag time.Duration) *shop {
 	s := &shop{rig: startBroker(t, "orders", "customers", "revenue", "orders-failed")}
-	s.behind.Store(int64(behind))
+	s.clockLag.Store(int64(clockLag))
 	s.Cluster = harness.InProcess(t, harness.Options{Tune: func(_ harness.Node, cfg *daemon.Config) {
 		usual := daemon.DefaultConfig() // a browser takes too much processor time for the short timeouts of tests
 		cfg.HeartbeatInterval, cfg.SessionTimeout, cfg.ReconnectGrace, cfg.StatusInterval = usual.HeartbeatInterval, usual.SessionTimeout, usual.ReconnectGrace, usual.StatusInterval
 		cfg.Raft.HeartbeatTimeout, cfg.Raft.ElectionTimeout, cfg.Raft.LeaderLease = time.Second, time.Second, time.Second
 		cfg.ConsoleListen, cfg.RESTListen = "127.0.0.1:0", "127.0.0.1:0"
-		cfg.Clock = func() time.Time { return time.Now().Add(-time.Duration(s.behind.Load())) }
+		cfg.Clock = func() time.Time { return time.Now().Add(-time.Duration(s.clockLag.Load())) }
 	}})
 	for id := range quietCustomer + 1 {
 		s.send("customers", id, fmt.Sprintf(`{"country":%q}`, []string{"DE", "FR", "JP"}[id%3]))
@@ -106,7 +106,7 @@ func TestConsole_Shop(t *testing.T) {
 	}
 	s := startShop(t, 10*time.Minute)
 	incident := s.incident()
-	s.behind.Store(0)
+	s.clockLag.Store(0)
 	leader := s.Leader().Index
 	for _, node := range append(s.Followers(), leader) {
 		s.Restart(node)
