@@ -104,7 +104,7 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 func stateChoices(states [][2]string, separator string) string {
 	choices := make([]string, len(states))
 	for i, at := range states {
-		choices[i] = fmt.Sprintf("--uid %s --state %s", at[0], shell.Word(at[1]))
+		choices[i] = fmt.Sprintf("--uid %s --state %s", shell.Word(at[0]), shell.Word(at[1]))
 	}
 	return strings.Join(choices, separator)
 }
