@@ -172,7 +172,7 @@ func TestJava_QuickStart(t *testing.T) {
 	text := strings.ReplaceAll(readText(t, root, page), "```bash reader", "```bash")
 	follow := func(t *testing.T, without string, prepare func(folder string)) (folder string) {
 		r := newReader(t, kafka)
-		r.env = append(r.env, "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -Dmaven.repo.local="+repositoryWithoutHoldfast(t))
+		r.env = append(r.env, mavenOptions(t))
 		require.NoError(t, os.Remove(filepath.Join(r.folder, "holdfast")))
 		prepare(r.folder)
 		blocks := readPage(t, writeText(t, filepath.Join(r.top, "page.md"), text))
@@ -190,8 +190,8 @@ func TestJava_QuickStart(t *testing.T) {
 	})
 }
 
-// repositoryWithoutHoldfast returns a local repository of Maven that shares what the user's has downloaded, and has no io.holdfast.
-func repositoryWithoutHoldfast(t *testing.T) string {
+// mavenOptions returns the variable that gives Maven a local repository with the user's downloads, but without io.holdfast.
+func mavenOptions(t *testing.T) string {
 	t.Helper()
 	home, err := os.UserHomeDir()
 	require.NoError(t, err)
@@ -202,5 +202,5 @@ func repositoryWithoutHoldfast(t *testing.T) string {
 		}
 		require.NoError(t, os.Symlink(filepath.Join(shared, dir), filepath.Join(own, dir)))
 	}
-	return own
+	return "MAVEN_OPTS=" + os.Getenv("MAVEN_OPTS") + " -XX:TieredStopAtLevel=1 -Dmaven.repo.local=" + own
 }
