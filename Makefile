@@ -8,6 +8,9 @@ SHELL := bash
 MAKEFLAGS += --no-print-directory
 .DELETE_ON_ERROR:
 
+# Tests are built like releases. With cgo, Pebble allocates and compresses differently, and most packages are compiled a second time.
+export CGO_ENABLED = 0
+
 # The tiers' time limits, here and nowhere else.
 UNIT_LIMIT        ?= 10m
 INTEGRATION_LIMIT ?= 20m
@@ -50,7 +53,6 @@ PROTO_TOOLS := $(TOOLS)/buf $(TOOLS)/protoc-gen-go $(TOOLS)/protoc-gen-go-grpc $
 ##@ Build
 
 .PHONY: build
-build: export CGO_ENABLED = 0
 # The compiler spends a third of its time on collecting its own garbage, if it is let.
 build: export GOGC = off
 build: export GOMEMLIMIT = 1GiB
@@ -61,19 +63,19 @@ build: needs-build ## server, command line and the checkpoint example into bin/ 
 
 .PHONY: build-bench
 build-bench: build ## the same, and holdfast-bench, which `holdfast bench` runs
-	CGO_ENABLED=0 go build -ldflags='-s -w' -o bin/ ./cmd/holdfast-bench
+	go build -ldflags='-s -w' -o bin/ ./cmd/holdfast-bench
 
 .PHONY: build-released
 build-released: ## holdfastd of the first release, from which the end-to-end tests upgrade
 	rm -rf build/released
 	mkdir -p build/released
 	git archive 7dd8138 | tar -x -C build/released
-	cd build/released && CGO_ENABLED=0 go build -o $(CURDIR)/bin/holdfastd-released ./cmd/holdfastd
+	cd build/released && go build -o $(CURDIR)/bin/holdfastd-released ./cmd/holdfastd
 
 .PHONY: build-next
 build-next: ## holdfastd of the version after this one, for the rolling upgrade of the end-to-end tests
 	rm -rf build/next
-	CGO_ENABLED=0 go build -overlay="$$(scripts/overlay.sh $(CURDIR)/build/next next-release)" -o bin/holdfastd-next ./cmd/holdfastd
+	go build -overlay="$$(scripts/overlay.sh $(CURDIR)/build/next next-release)" -o bin/holdfastd-next ./cmd/holdfastd
 
 .PHONY: demo
 demo: build ## a cluster, an embedded Kafka and a job to watch, on this machine
@@ -161,7 +163,7 @@ test-compat-rescale:
 
 .PHONY: test-compat
 test-compat: build-bench venv-python ## what releases offered to users and what they stored (limit UNIT_LIMIT)
-	CGO_ENABLED=0 go build -o bin/compat-program ./compat/programs/go
+	go build -o bin/compat-program ./compat/programs/go
 	PYTHONPATH=clients/python build/venv-python/bin/python -m pytest -q -p no:cacheprovider compat
 	scripts/gotest.sh compat $(UNIT_LIMIT) ./compat/... -- -parallel=4 -count=1 $(TEST_ARGS)
 
@@ -173,8 +175,8 @@ build/release-%/bin/compat-program: $(wildcard compat/programs/go/*.go)
 	mkdir -p build/release-$*
 	git archive $* | tar -x -C build/release-$*
 	cp $^ build/release-$*/compat/programs/go
-	cd build/release-$* && CGO_ENABLED=0 go build -o bin/ ./cmd/holdfast ./cmd/holdfastd
-	cd build/release-$* && CGO_ENABLED=0 go build -o bin/compat-program ./compat/programs/go
+	cd build/release-$* && go build -o bin/ ./cmd/holdfast ./cmd/holdfastd
+	cd build/release-$* && go build -o bin/compat-program ./compat/programs/go
 
 .PHONY: test-upgrade
 test-upgrade: build venv-python build/release-$(RELEASE)/bin/compat-program ## jobs of RELEASE with open windows, in four languages, through a rolling upgrade of their nodes
@@ -211,7 +213,7 @@ instructions: ## count instructions and allocations of the record path, and writ
 .PHONY: test-integration
 test-integration: ## scenarios with nodes and Kafka in process (limit INTEGRATION_LIMIT)
 	scripts/gotest.sh integration $(INTEGRATION_LIMIT) ./integration/... '!./integration/e2e/...' '!./integration/generated/...' -- $(CLUSTER_FLAGS) $(TEST_ARGS)
-	CGO_ENABLED=0 scripts/gotest.sh 'state larger than memory' $(INTEGRATION_LIMIT) ./stateserver/backend/rocksdb -- -tags=largestate -run=LargerThanMemory -count=1
+	scripts/gotest.sh 'state larger than memory' $(INTEGRATION_LIMIT) ./stateserver/backend/rocksdb -- -tags=largestate -run=LargerThanMemory -count=1
 
 .PHONY: test-e2e
 test-e2e: build-bench build-next venv-python ## scenarios with real processes and a real Apache Kafka (limit E2E_LIMIT)
@@ -243,7 +245,7 @@ large-files: build ## a node reads a CSV file of 10 GB and writes ten million ro
 	  scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) -run='^TestLargeFiles_' -v $(TEST_ARGS)
 
 .PHONY: many-keys
-many-keys: build ## the Go quick start, unchanged, with ten million keys (minutes)
+many-keys: build venv-python ## the four quick starts, unchanged, with ten million keys (minutes each)
 	HOLDFAST_TEST_LARGE_STATE=1 HOLDFAST_TEST_PATIENCE=10m HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e \
 	  scripts/e2e.sh $(LONG_LIMIT) $(CLUSTER_FLAGS) -run='^TestQuickStart_TenMillionKeys$$' -v $(TEST_ARGS)
 
@@ -340,7 +342,7 @@ bench-jobs: build-bench ## 10, 100 and 500 jobs at a time, a record and a checkp
 bench-peers: export PATH := $(CURDIR)/build/peers:$(PATH)
 bench-peers: build-bench ## state access beside Redis and commits beside etcd, which Debian's packages bring: about six minutes
 	scripts/peers.sh build/peers
-	cd integration/bench/etcd && CGO_ENABLED=0 go build -o $(CURDIR)/bin/holdfast-bench-etcd .
+	cd integration/bench/etcd && go build -o $(CURDIR)/bin/holdfast-bench-etcd .
 	for batch in 16 128 1024; do bin/holdfast bench path --redis --backends filesystem --pebble=false --batch $$batch; done
 	bin/holdfast bench commits --etcd
 

@@ -8,13 +8,11 @@ PACKAGES_LIMIT ?= 30m
 ##@ Packages
 
 .PHONY: packages
-packages: export CGO_ENABLED = 0
 packages: $(TOOLS)/nfpm ## archives, .deb, .rpm, image, charts, SBOM and checksums for PLATFORMS into build/packages
 	go -C packaging run ./assemble -source '$(CURDIR)' -out '$(abspath $(PACKAGES_DIR))' -platforms '$(PLATFORMS)' -nfpm '$(CURDIR)/$(TOOLS)/nfpm'
 
 .PHONY: test-packages
 test-packages: PLATFORMS = linux/$(shell go env GOARCH)
-test-packages: export CGO_ENABLED = 0
 test-packages: packages $(TOOLS)/promtool ## as root: the .deb and the .rpm in a fresh Debian, the image in an empty root, the charts on Kubernetes (limit PACKAGES_LIMIT)
 	packaging/acceptance/run.sh '$(abspath $(PACKAGES_DIR))' -timeout=$(PACKAGES_LIMIT) $(TEST_ARGS)
 
