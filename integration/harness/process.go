@@ -333,7 +333,7 @@ func Binary(t testing.TB, name string) string {
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	args := []string{"build", "-tags", programs[name].tags, "-o", path}
+	args := []string{"build", "-ldflags=-s -w", "-tags", programs[name].tags, "-o", path}
 	if patch := programs[name].patch; patch != "" {
 		args = append(args, "-overlay", overlay(t, filepath.Join(built.dir, "src-"+name), patch))
 	}
