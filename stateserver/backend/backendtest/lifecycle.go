@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/race"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -123,10 +122,7 @@ func checkReadBounded(t T, f backend.Factory) {
 	if err != nil {
 		t.Fatalf("ReadSnapshot: %v", err)
 	}
-	limit := int64(entries * size / 4)
-	if race.Enabled {
-		limit *= 2 // caches that are elsewhere otherwise are on the heap then
-	}
+	const limit = cacheBytes + entries*size/8
 	read := 0
 	for es.Next() {
 		if read++; read%(entries/4) == entries/8 {

@@ -154,10 +154,13 @@ type node struct {
 	dir string
 }
 
+// cacheBytes is the cache that a backend may fill, on the heap or elsewhere.
+const cacheBytes = 8 << 20
+
 func newNode(t T, f backend.Factory) *node {
 	t.Helper()
 	dir := t.TempDir()
-	b, err := f(backend.Env{Dir: dir, CacheBytes: 8 << 20, Option: func(string) string { return "" }, Logger: slog.New(slog.DiscardHandler)})
+	b, err := f(backend.Env{Dir: dir, CacheBytes: cacheBytes, Option: func(string) string { return "" }, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatalf("the factory failed: %v", err)
 	}
