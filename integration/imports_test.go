@@ -220,9 +220,7 @@ func TestImports_RulesBite(t *testing.T) {
 func TestImports_ServerBuildsWithoutCgo(t *testing.T) {
 	patterns := make([]string, 0, len(serverDirs))
 	for _, dir := range serverDirs {
-		if hasGoFiles(moduleFiles(t), dir) {
-			patterns = append(patterns, "./"+dir+"/...")
-		}
+		patterns = append(patterns, "./"+dir+"/...")
 	}
 	for _, dep := range linked(t, patterns...) {
 		if under(dep, "github.com/confluentinc/confluent-kafka-go") {
@@ -454,10 +452,6 @@ func moduleRoot(t *testing.T) string {
 		}
 		dir = filepath.Dir(dir)
 	}
-}
-
-func hasGoFiles(files []sourceFile, dir string) bool {
-	return slices.ContainsFunc(files, func(f sourceFile) bool { return under(f.name, dir) })
 }
 
 // under says whether a slash-separated path is dir or lies below it.
