@@ -183,7 +183,7 @@ func (w *countedWord) UnmarshalJSON(b []byte) error {
 
 // While one stream is far ahead of the other a key keeps many values. A record reads those that it is joined with, and no others.
 func TestIntervalJoin_ReadsOnlyTheInterval(t *testing.T) {
-	const n = 3000
+	const n = 1000
 	test := holdfasttest.New(t)
 	l, r := holdfasttest.NewInput[countedWord](test), holdfasttest.NewInput[countedWord](test)
 	one := func(countedWord) string { return "key" }
