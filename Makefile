@@ -10,6 +10,8 @@ MAKEFLAGS += --no-print-directory
 
 # Tests are built like releases. With cgo, Pebble allocates and compresses differently, and most packages are compiled a second time.
 export CGO_ENABLED = 0
+# Container images often set this. Each Python program of a test would then compile the client again, which doubles its time to start.
+unexport PYTHONDONTWRITEBYTECODE
 
 # The tiers' time limits, here and nowhere else.
 UNIT_LIMIT        ?= 10m
@@ -90,12 +92,17 @@ clean: ## remove bin/ and build/ (tools come back from their cache)
 # What `make test` takes of the larger tiers: of each kind of failure and of each part the test that finds most.
 QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|OperatorKill_GoesOn|AllNodesRestart|BoundedSource|Kinds_Filesystem|OperatorStates_Memory|Sink_ExactlyOnce|StopWithSavepoint_Filesystem|Membership_ReplaceNode|BadInput_Calls|TLS_LeaderKill|KeyBy_Counts|Shuffle_(BadGraphs|Completed))
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|OurCommands)
+# Pages of the manual whose commands take long. `make verify` runs them.
+LONG_PAGES        := ^TestPages_CommandsWork$$/^(failed-records|languages|savepoints|state).md$$
 
 .PHONY: test
 test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: about ten minutes with warm caches
-	scripts/together.sh '$(MAKE) test-short' '$(MAKE) test-compat TEST_ARGS=-skip=_Rescale'
-	$(MAKE) test-conformance test-generated
-	scripts/together.sh '$(MAKE) test-quick-integration' '$(MAKE) test-quick-e2e'
+	scripts/together.sh '$(MAKE) test-short' '$(MAKE) test-quick-compat test-conformance test-quick-integration'
+	$(MAKE) test-generated test-quick-e2e
+
+.PHONY: test-quick-compat
+test-quick-compat:
+	$(MAKE) test-compat TEST_ARGS=-skip=_Rescale
 
 .PHONY: test-quick-integration
 test-quick-integration:
@@ -106,7 +113,11 @@ test-quick-integration:
 
 .PHONY: test-quick-e2e
 test-quick-e2e:
-	HOLDFAST_TEST_KILLS=1 HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS) -run='$(QUICK_E2E)'
+	HOLDFAST_TEST_KILLS=1 HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS) -run='$(QUICK_E2E)' -skip='$(LONG_PAGES)'
+
+.PHONY: test-long-pages
+test-long-pages: build-bench venv-python
+	HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS) -run='$(LONG_PAGES)'
 
 .PHONY: test-short
 test-short:
@@ -422,7 +433,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: needs-test check-proto proto-breaking check-alerts lint test-python lint-typescript test-typescript lint-java test-java test-quick-librdkafka lint-packages lint-examples site test-examples model test-compat-rescale sample test ## what CI runs: static checks first, tests last
+verify: needs-test check-proto proto-breaking check-alerts lint test-python lint-typescript test-typescript lint-java test-java test-quick-librdkafka lint-packages lint-examples site test-long-pages test-examples model test-compat-rescale sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules

@@ -34,7 +34,7 @@ trap 'exit 130' INT TERM
 if [ -z "${HOLDFAST_TEST_KAFKA:-}" ]; then
   # Another run may hold a port or take it in this moment: then the next one.
   for port in 19092 19292 19492 19692 19892; do
-    if HOLDFAST_TEST_KAFKA=$("$kafka" up --port "$port" --dir "$dir/kafka" --clean 2>"$dir/up.log"); then
+    if HOLDFAST_TEST_KAFKA=$("$kafka" up --port "$port" --dir "$dir/kafka" --clean --small 2>"$dir/up.log"); then
       export HOLDFAST_TEST_KAFKA
       break
     fi
