@@ -119,9 +119,10 @@ test-quick-e2e:
 test-long-pages: build-bench venv-python
 	HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS) -run='$(LONG_PAGES)'
 
+# A third package uses the processors while others wait for timeouts.
 .PHONY: test-short
 test-short:
-	scripts/gotest.sh unit $(UNIT_LIMIT) ./... '!./integration/...' '!./compat/...' '!./clients/conformance/protocol' '!./clients/conformance/simple' '!./clients/conformance/semantics' -- -short $(UNIT_FLAGS) $(TEST_ARGS)
+	scripts/gotest.sh unit $(UNIT_LIMIT) ./... '!./integration/...' '!./compat/...' '!./clients/conformance/protocol' '!./clients/conformance/simple' '!./clients/conformance/semantics' -- -short $(UNIT_FLAGS) -p=3 $(TEST_ARGS)
 
 .PHONY: test-quick-librdkafka
 test-quick-librdkafka:

@@ -22,6 +22,9 @@ const randomTopics = 12
 
 func TestReader_GivesWhatOthersGive(t *testing.T) {
 	topics := randomTopics
+	if testing.Short() {
+		topics /= 3
+	}
 	if s := os.Getenv("HOLDFAST_TEST_TOPICS"); s != "" {
 		var err error
 		if topics, err = strconv.Atoi(s); err != nil {
