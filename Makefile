@@ -96,7 +96,7 @@ QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|Ou
 LONG_PAGES        := ^TestPages_CommandsWork$$/^(failed-records|languages|savepoints|state).md$$
 
 .PHONY: test
-test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: about ten minutes with warm caches
+test: needs-test build-bench venv-python venv-formats ## the tests that find most, with one real Kafka: about eight minutes with warm caches
 	scripts/together.sh '$(MAKE) test-short' '$(MAKE) test-quick-compat test-conformance test-quick-integration'
 	$(MAKE) test-generated test-quick-e2e
 
