@@ -46,6 +46,7 @@ function part(value: unknown, depth: number, seen?: Map<object, unknown>): unkno
   const made = shallow(value) as Record<string, unknown>
   seen?.set(value, made)
   if (made === value || ArrayBuffer.isView(made)) return made
+  if (isFlat(made)) return Object.isFrozen(value) ? value : made
   if (value instanceof Map && made instanceof Map) {
     for (const [key, content] of value) made.set(part(key, depth + 1, seen), part(content, depth + 1, seen))
   } else if (value instanceof Set && made instanceof Set) {
@@ -61,6 +62,13 @@ function part(value: unknown, depth: number, seen?: Map<object, unknown>): unkno
     if (!changed && Object.isFrozen(value)) return value
   }
   return made
+}
+
+/** Reports whether a value is a plain object of primitives. V8 reads fields much faster in `for…in` than by a list of keys. */
+function isFlat(value: Record<string, unknown>): boolean {
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false
+  for (const key in value) if (typeof value[key] === "object" && value[key] !== null) return false
+  return true
 }
 
 /** Returns a new object with the same fields, an empty map or set, or the value itself if it is not to be copied. */

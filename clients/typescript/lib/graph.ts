@@ -79,9 +79,14 @@ export class Tap<T> {
   put(value: T, at: Instance): Pending {
     const all = this.#consumers as Next<T>[]
     if (at.probe.peeks && !this.repeats) at.probe.sample(this.emitter, value, at.row)
-    const pending = all.length === 1 ? all[0]?.(value, at) : each(all, (consumer) => consumer(value, at))
+    const pending = all.length === 1 ? all[0]?.(value, at) : this.#fanOut(value, at)
     if (!pending) at.running[0] = this.emitter
     return pending
+  }
+
+  /** A closure in `put` itself would cost every value an allocation. */
+  #fanOut(value: T, at: Instance): Pending {
+    return each(this.#consumers as Next<T>[], (consumer) => consumer(value, at))
   }
 
   /** Emits what a function has returned: nothing for undefined, and all that a generator yields. */

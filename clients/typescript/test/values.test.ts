@@ -48,6 +48,13 @@ test("what is frozen throughout is not copied", () => {
   assert.notEqual(copy(thawed).a, thawed.a)
 })
 
+test("an object of primitives is copied unless it is frozen", () => {
+  const flat = { id: 1, name: "a", parent: null }
+  assert.notEqual(copy(flat), flat)
+  assert.deepEqual(copy(flat), flat)
+  assert.equal(copy(Object.freeze(flat)), flat)
+})
+
 test("a value may refer to itself", () => {
   const ring: { next?: unknown } = {}
   ring.next = [ring]
