@@ -81,7 +81,7 @@ type Entry struct {
 	Subtask *uint32 `json:"subtask,omitempty"`
 	Place   *uint64 `json:"place,omitempty"`
 	Key     any     `json:"key,omitempty"`
-	// KeyHex is set if the key cannot be decoded, or has invisible characters.
+	// KeyHex is set if the key cannot be decoded, or is not printable text. Scripts for earlier releases read numbers from it.
 	KeyHex Hex `json:"key_hex,omitempty"`
 	// Value is a result of [DecodeState], or Rows. It is Hex if it cannot be decoded.
 	Value any `json:"value,omitempty"`
@@ -157,11 +157,11 @@ func (d *Decoder) Key(raw []byte) Entry {
 	if err != nil {
 		return Entry{KeyHex: hexOf(raw), KeyProblem: err.Error()}
 	}
-	if text, isText := key.(string); isText && !Printable(text) {
-		return Entry{Key: key, KeyHex: hexOf(raw)}
-	}
 	if digits, isBytes := key.(Hex); isBytes && d.KeysAs == "" {
 		return Entry{KeyHex: digits}
+	}
+	if text, isText := key.(string); isText && !Printable(text) || d.KeysAs == "" && !Printable(string(raw)) {
+		return Entry{Key: key, KeyHex: hexOf(raw)}
 	}
 	return Entry{Key: key}
 }

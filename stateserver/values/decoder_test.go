@@ -95,7 +95,7 @@ func TestDecoder_WindowsAndJoins(t *testing.T) {
 func TestDecoder_TimerOfPython(t *testing.T) {
 	key := keyedstate.TimerKey(nil, keyedstate.Timer{TimeMs: 59999, Key: stored(74), Name: []byte("\x00int")})
 	got, err := json.Marshal(decoderOf(t, minutes, "$event-time").Entry(&holdfastv1.StateEntry{Key: key}, true))
-	if want := `{"key":74,"time":"1970-01-01T00:00:59.999Z","time_ms":59999,"waits_for":"the watermark, to close a window"}`; string(got) != want {
+	if want := `{"key":74,"key_hex":"4a00000000000000","time":"1970-01-01T00:00:59.999Z","time_ms":59999,"waits_for":"the watermark, to close a window"}`; string(got) != want {
 		t.Errorf("%s, %v; want %s", got, err, want)
 	}
 }
@@ -104,6 +104,7 @@ func TestDecoder_Keys(t *testing.T) {
 	for _, c := range [][4]string{
 		{"", "", "a", `{"key":"a"}`}, {Bytes, "", "a", `{"key":"a"}`}, {Bytes, "", "\x00", `{"key_hex":"00"}`}, {String, Bytes, "a", `{"key":"61"}`},
 		{String, "", "\n", `{"key":"\n","key_hex":"0a"}`}, {Int64, "", "ab", `{"key_hex":"6162","key_problem":"2 bytes are not a valid int64"}`},
+		{Bool, "", "\x01", `{"key":true,"key_hex":"01"}`}, {Bool, Bool, "\x01", `{"key":true}`},
 		{"", "", "\x00", `{"key_hex":"00","key_problem":"the program declares no key type, and no checkpoint has recorded one"}`},
 	} {
 		if got, err := json.Marshal((&Decoder{KeyType: c[0], KeysAs: c[1]}).Key([]byte(c[2]))); string(got) != c[3] {

@@ -174,6 +174,7 @@ func checkOverview(b *browser, incident time.Time) {
 // checkWindow compares the windows of the quiet customer, as the command line and REST return them, with JSON whose names are sorted.
 func (s *shop) checkWindow(want string) {
 	state := s.address(0, "rest_address") + "/api/v1/jobs/shop/operators/per-minute/states/windows-named"
+	plainKey := strings.NewReplacer(`"74"`, "74", `"key_hex":"4a00000000000000",`, "")
 	for _, answer := range []string{
 		s.CommandLine().Must("state", "get", "shop", "74", "--uid", "per-minute", "-o", "json"),
 		s.CommandLine().Must("state", "get", "--savepoint", s.Savepoint("shop", s.CheckpointDir("savepoints")), "74", "--uid", "per-minute", "-o", "json"),
@@ -181,7 +182,7 @@ func (s *shop) checkWindow(want string) {
 	} {
 		var tree any
 		require.NoError(s.t, json.Unmarshal([]byte(answer), &tree))
-		if sorted, _ := json.Marshal(tree); !strings.Contains(strings.ReplaceAll(string(sorted), `"74"`, "74"), `"key":74,"value":`+want) {
+		if sorted, _ := json.Marshal(tree); !strings.Contains(plainKey.Replace(string(sorted)), `"key":74,"value":`+want) {
 			s.t.Errorf("got %s\nwant the key 74 with %s", sorted, want)
 		}
 	}
