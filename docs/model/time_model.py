@@ -52,6 +52,7 @@ MUTATIONS = {
     'jumps_to_other_source': ('two-sources', 'T6: time moves to the newest split of any source'),
     'first_start_only': ('table', 'T7: values wait for the table only while the watermark is at its beginning'),
     'loading_holds_nothing': ('table', 'T7: time moves while values wait for the table'),
+    'cut_ahead_of_waiting': ('table', 'T7: a cut has a newer time although values still wait for the table'),
     'table_moves_time': ('table', 'T7: a table that is read moves time while the stream is idle'),
     'no_wake_under_way': ('idleness', 'T8: no output ends a silence while a watermark is under way'),
     'outdated_idleness': ('idleness', 'T8: a watermark is forwarded as idle although records have overtaken it'),

@@ -24,6 +24,7 @@ class State(NamedTuple):
     written: int    # rows in the topic
     end: int        # rows that it had at the start of the attempt
     loading: bool
+    releasing: bool  # the host has ended loading, and the client has not passed that on
     restarts: int
 
 
@@ -36,7 +37,7 @@ class Table:
 
     def initial(self) -> State:
         job = Job(0, 0, (), NONE)
-        return State(job, job, 0, 0, True, 2)
+        return State(job, job, 0, 0, True, False, 2)
 
     def succ(self, s: State) -> Iterator[tuple[str, bool, State]]:
         job = s.job
@@ -44,22 +45,25 @@ class Table:
             yield 'a row is written', True, s._replace(written=s.written + 1)
         if job.row < s.written:
             yield 'a row is read', True, s._replace(job=job._replace(row=job.row + 1))
-        if job.values < VALUES:
+        if job.values < VALUES and not s.releasing:
             waits = job.watermark == NONE if self.mutation == 'first_start_only' else s.loading
             if not waits:
                 self.join(s, job.values)
             yield 'a value is read', True, s._replace(job=job._replace(values=job.values + 1, waiting=job.waiting + (job.values,) * waits))
         if s.loading and job.row >= s.end:
+            yield 'the table is read', True, s._replace(loading=False, releasing=True)
+        if s.releasing:
             for time in job.waiting:
                 self.join(s, time)
-            yield 'the table is read', True, s._replace(job=job._replace(waiting=()), loading=False)
-        if not s.loading or self.mutation == 'loading_holds_nothing':
-            yield 'the stream moves time', True, s._replace(job=job._replace(watermark=max(job.watermark, job.values - 1)))
+            yield 'waiting values are joined', True, s._replace(job=job._replace(waiting=()), releasing=False)
+        moved = job._replace(watermark=max(job.watermark, job.values - 1))
+        if not (s.loading or s.releasing) or self.mutation == 'loading_holds_nothing':
+            yield 'the stream moves time', True, s._replace(job=moved)
         if not s.loading and job.row and self.mutation == 'table_moves_time':
             yield 'the table moves time', True, s._replace(job=job._replace(watermark=ROW_TIME))
         if s.restarts:
-            yield 'checkpoint', True, s._replace(saved=job)
-            yield 'restart', False, State(s.saved, s.saved, s.written, s.written, True, s.restarts - 1)
+            yield 'checkpoint', True, s._replace(saved=moved if s.releasing and self.mutation == 'cut_ahead_of_waiting' else job)
+            yield 'restart', False, State(s.saved, s.saved, s.written, s.written, True, False, s.restarts - 1)
 
     def join(self, s: State, time: int) -> None:
         if s.job.row < s.end:

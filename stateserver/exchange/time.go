@@ -18,6 +18,8 @@ type queueTime struct {
 	marks, passed uint64
 	// done is the newest one that was passed on and is behind everything that was processed.
 	done watermark.Mark
+	// endsLoading is the number of the watermark that has told the client that its tables are read, or 0.
+	endsLoading uint64
 }
 
 // newQueueTime makes one for the senders of an assignment, in the order of their inlets.
@@ -73,8 +75,14 @@ func (t *queueTime) due(follows bool) bool {
 // tell returns the next watermark for the client. What comes after it counts as processed when it is passed on. The caller holds mu.
 func (q *queue) tell() watermark.Mark {
 	t := q.time
+	wasLoading := t.told.Loading
 	t.told = t.least.Mark()
 	t.marks++
+	if wasLoading && !t.told.Loading {
+		// Time stands until the values that have waited for the table are joined (rule T7).
+		t.told, t.endsLoading = t.done, t.marks
+		t.told.Loading = false
+	}
 	q.hand.push(given{mark: t.marks, time: t.told, after: q.sent})
 	return t.told
 }
@@ -132,6 +140,9 @@ func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 // timeAt leaves out the end of time: a job that begins with this has records. The caller holds mu.
 func (q *queue) timeAt(seq uint64) watermark.Mark {
 	at := q.time.done
+	if q.time.passed < q.time.endsLoading {
+		return at // values still wait for a table, and after a restore they would be late at any newer time
+	}
 	for i := range q.hand.len() {
 		if g := q.hand.at(i); g.mark > 0 && g.after < seq {
 			at = g.time.Before(at)

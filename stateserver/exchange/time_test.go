@@ -46,3 +46,19 @@ func TestX13_WatermarksInTheirPlace(t *testing.T) {
 		wants("what was held", 50, 100, 150)
 	})
 }
+
+func TestT7_TimeStandsUntilWaitingValuesAreJoined(t *testing.T) {
+	testRegion(t, 1, 1, hash, false, func(r *region) {
+		r.eventTime, r.onTarget.Loads = true, true
+		s, target := r.openSender(0, testEpoch+1), r.openTarget(0, testEpoch+1)
+		defer func() { s.Close(); target.Close() }()
+		s.emit("k=waits")
+		s.WatermarkPassed(watermark.Mark{Time: 100})
+		s.emitAt("k=follows", 50)
+		synctest.Wait()
+		target.wants("watermarks", target.marks, []watermark.Mark{watermark.Start, {Time: 100}})
+		target.wants("time at a cut while values are joined", target.TimeAt(2).Time, watermark.None)
+		target.WatermarkPassed(watermark.Start)
+		target.wants("time at a cut after that", target.TimeAt(2).Time, 100)
+	})
+}
