@@ -31,8 +31,14 @@ def _merge(sessions: Iterable[Session], start: int, end: int) -> Merged:
 
 def _merge_parts(held: Parts, start: int, end: int) -> Merged:
     """Does the same with the sessions that are stored."""
-    joined = sorted([(part, until) for part, (until, _) in held.items() if part <= end and start <= until])
-    return (min(start, joined[0][0]), max(end, joined[-1][1])) if joined else (start, end), joined
+    joined = []
+    for part, (until, _) in held.items():
+        if part <= end and start <= until:
+            joined.append((part, until))
+    if not joined:
+        return (start, end), joined
+    joined.sort()
+    return (min(start, joined[0][0]), max(end, joined[-1][1])), joined
 
 
 class Sessions(WindowOperator):
@@ -155,10 +161,11 @@ class Sessions(WindowOperator):
         if self._plan.early or joined and not all_open:
             self._supersede(held, joined, reached)
         self._replace_parts(held, parts, part, self._added(value, time, self._merged(held, parts)), reached)
-        if not (all_open or any(reached < self._next_of(end, reached) <= next_ for _, end in joined)):
+        if not joined or not (all_open or any(reached < self._next_of(end, reached) <= next_ for _, end in joined)):
             self._wake(next_, reached)
         if last > reached:
-            self._mark_changed(held, start)
+            if self._plan.early:
+                self._mark_changed(held, start)
         elif next_ <= reached:
             held.changed |= {start}
             self._revise_later("")

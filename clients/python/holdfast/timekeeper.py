@@ -565,16 +565,17 @@ class Timekeeper:
             self._fetch(operator, {held for _, _, held in known.values()})
 
         for item in timers.due(until, self._ask, turn):
-            if ending:
-                at = (timers.groups.get(item) or known.get(item) or self._read(operator, item))[0]
-                operator.time.fired_through = max(operator.time.fired_through, at)
             if item in timers.groups:
+                if ending:
+                    operator.time.fired_through = max(operator.time.fired_through, timers.groups[item][0])
                 if sweeps:
                     self._fire_group(operator, timers, item, known)
                 if item in timers.groups:
                     timers.dissolve(item)
                 continue
             timer = timestamp, name, held = known.get(item) or self._read(operator, item)
+            if ending and timestamp > operator.time.fired_through:
+                operator.time.fired_through = timestamp
             if timer == last[0] and item > last[1]:  # the same one with the type of its key, which another program has set
                 timers.delete(item)
                 continue
