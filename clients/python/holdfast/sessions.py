@@ -144,6 +144,8 @@ class Sessions(WindowOperator):
         sessions = [(start, end) for start, (end, _) in held.items()]
         if times is None and self._inputs.exist:
             times = self._inputs.times()
+        if not times and len(sessions) == 1:
+            return sessions
         for time in times or ():
             whole, joined = _merge(sessions, time, time + self._windows.gap)
             sessions = [session for session in sessions if session not in joined] + [whole]
@@ -160,7 +162,10 @@ class Sessions(WindowOperator):
         all_open = joined and joined[0][1] - 1 > reached  # then they have a timer that serves
         if self._plan.early or joined and not all_open:
             self._supersede(held, joined, reached)
-        self._replace_parts(held, parts, part, self._added(value, time, self._merged(held, parts)), reached)
+        if parts:
+            self._replace_parts(held, parts, part, self._added(value, time, self._merged(held, parts)), reached)
+        else:
+            held[start] = part[1], self._added(value, time, None)
         if not joined or not (all_open or any(reached < self._next_of(end, reached) <= next_ for _, end in joined)):
             self._wake(next_, reached)
         if last > reached:
