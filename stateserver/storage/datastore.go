@@ -76,9 +76,15 @@ var (
 	ErrExists  = errors.New("exists")
 )
 
-// Hidden reports whether any element of a name begins with a dot or an underscore.
+// Hidden reports whether any element of a name begins with a dot, or with an underscore unless it is a partition such as _id=1. That is
+// Spark's rule.
 func Hidden(name string) bool {
-	return strings.Contains("/"+name, "/.") || strings.Contains("/"+name, "/_")
+	for element := range strings.SplitSeq(name, "/") {
+		if strings.HasPrefix(element, ".") || strings.HasPrefix(element, "_") && !strings.Contains(element, "=") {
+			return true
+		}
+	}
+	return false
 }
 
 // DataScheme returns the scheme of a name, if it has data stores.

@@ -92,6 +92,15 @@ func TestPartitions_ValuesStayNames(t *testing.T) {
 }
 
 // K13: each partition gets one file, however many there are.
+func TestPartitions_MayBeginWithAnUnderscore(t *testing.T) {
+	sink, dir := local(t).sink("partition-by", "_p")
+	sink.Publish(t)
+	sink.Write(t, `{"_p":1,"id":2}`)
+	if got := fmt.Sprint(lines(t, dir+"/_p=1/*")); got != `[{"id":2}]` {
+		t.Errorf("the partition has %s, want the row", got)
+	}
+}
+
 func TestPartitions_MoreThanOpenFiles(t *testing.T) {
 	const partitions = 64*64 + 70
 	sink, dir := local(t).sink("partition-by", "p")

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
-	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 const (
@@ -35,8 +34,8 @@ func parseLevels(entries []string) (levels []level, _ error) {
 			if l = (level{m[2], layouts[strings.ToLower(m[1])]}); l.layout == "" || slices.ContainsFunc(levels, func(l level) bool { return l.layout != "" }) {
 				return nil, fmt.Errorf("partition-by may have one of the functions month, date and hour, got %.60q", entry)
 			}
-		} else if storage.Hidden(entry) || slices.Contains(levels, l) {
-			return nil, fmt.Errorf("partition-by cannot use %.60q: a column may appear once, and readers skip names that begin with a dot or an underscore", entry)
+		} else if strings.HasPrefix(entry, ".") || slices.Contains(levels, l) {
+			return nil, fmt.Errorf("partition-by cannot use %.60q: a column may appear once, and readers skip names that begin with a dot", entry)
 		}
 		levels = append(levels, l)
 	}

@@ -155,6 +155,17 @@ func TestPaths_SelectFiles(t *testing.T) {
 	}
 }
 
+func TestPaths_PartitionsMayBeginWithAnUnderscore(t *testing.T) {
+	r := newRig(t)
+	for _, name := range strings.Fields("_c=x/a _c=x/_SUCCESS _temporary/_c=x/b .c=x/c") {
+		r.write(name, name)
+	}
+	for _, path := range []string{"", "/_c=*/*"} {
+		r.options.State = nil
+		r.expect(path, "_c=x/a")
+	}
+}
+
 func TestK15_FilesAreRememberedByName(t *testing.T) {
 	r := newRig(t)
 	r.write("m", "first")
