@@ -127,13 +127,18 @@ def _piece(value: Any) -> str:
     return whole if len(whole) <= PIECE_BYTES else f"{whole[:PIECE_BYTES]}..."
 
 
+def _value(value: bytes | None) -> str:
+    """The end of a message. A row of Parquet that could not be read has no bytes to show."""
+    return f"; value {shown(value)}" if value else ""
+
+
 def message(record: Any, why: Failed, of: int = 1) -> str:
     """The place of a record, the error, and a piece of its value. `of`: how many records were taken at a time."""
     more = f" (one of {of} records that were taken at a time)" if of > 1 else ""
     if isinstance(record, Unit):
         return f"{record} of {record.origin!r}: operator {why.operator}: {text(why.error)}; {_piece(record.content)}"
     if isinstance(record, Moved) and record.record is not None:
-        return f"{record.place}{more}: operator {why.operator}: {text(why.error)}; value {shown(record.record.value())}"
+        return f"{record.place}{more}: operator {why.operator}: {text(why.error)}{_value(record.record.value())}"
     if isinstance(record, Moved):
         key = "" if record.key is None else f" with the key {_piece(record.key)}"
         where = f"{record.place or 'a record'} from {record.origin!r}{key}{more}"

@@ -105,6 +105,8 @@ func (e *RecordError) Error() string {
 		if m.key != "" {
 			where += " with the key " + m.key
 		}
+	} else if len(e.Record.Value) == 0 { // such as a row of Parquet that could not be read
+		return fmt.Sprintf("%s: operator %s: %s", where, e.Operator, e.Why())
 	} else {
 		value = shown(e.Record.Value)
 	}
