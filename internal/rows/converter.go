@@ -50,6 +50,9 @@ func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
 		return AppendDate(dst, days), err
 	case Time, Timestamp, Instant:
 		when, err := c.moment(v, t)
+		if err != nil && t.OptionalZone && c.Zone == nil {
+			return c.AppendScalar(dst, v, &Type{Kind: Timestamp, Precision: t.Precision})
+		}
 		return AppendTime(dst, when, t.Kind), err
 	}
 	return append(dst, v...), c.Check(v)

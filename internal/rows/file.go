@@ -35,6 +35,8 @@ type File struct {
 	Size int64
 	// Partition has the columns that the names of the file's directories give, the outermost first.
 	Partition []PartitionValue
+	// EventTime names the column from which the source takes timestamps, if any. A row needs a value there.
+	EventTime string
 }
 
 // ReadFull fills b from the offset, which with b must lie within Size. Its error is never io.EOF.
@@ -115,7 +117,7 @@ type Reader interface {
 
 // Inferrer is a Reader that finds the layout of its file by itself.
 type Inferrer interface {
-	// Inferred describes what the reader has found, for a log. It has no value of a row, and may be empty.
+	// Inferred describes what the reader has found so far, for a log. It has no value of a row, and may be empty.
 	Inferred() string
 }
 

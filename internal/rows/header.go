@@ -56,8 +56,13 @@ func (s FileSettings) Spellings() Columns {
 	return s.RowType
 }
 
-// SetRowType sets RowType. Every format with columns has this method.
-func (s *FileSettings) SetRowType(fields Columns) { s.RowType = fields }
+// SetRowType sets RowType. Every format with columns has this method. The fields replace columns that a client has derived from them,
+// because those must be in the notation that older nodes know, which lacks OptionalZone.
+func (s *FileSettings) SetRowType(fields Columns) {
+	if s.RowType = fields; s.Columns != nil && s.Columns.String() == fields.String() {
+		s.Columns = fields
+	}
+}
 
 // SourceConverter returns a new Converter for the values in a file. It matches the names of nested fields as Match does.
 func (s FileSettings) SourceConverter() *Converter {

@@ -72,7 +72,7 @@ func (t Temporal) Append(dst []byte, n int64) ([]byte, error) {
 	return AppendTicks(dst, n, t.Unit, t.Kind)
 }
 
-// AppendDuration appends a count of units below a second as the JSON string of a duration in ISO 8601: "-PT1H30M0.5S".
+// AppendDuration appends a count of units of at most a second as the JSON string of a duration in ISO 8601: "-PT1H30M0.5S".
 func AppendDuration(dst []byte, ticks int64, unit time.Duration) []byte {
 	dst = append(dst, '"')
 	size, perSecond := uint64(ticks), uint64(time.Second/unit)

@@ -183,7 +183,8 @@ func (p *notation) parameters(t *Type) {
 		}
 	case Time, Timestamp, Instant:
 		t.Precision = p.parameter(0, 9, 6)
-		if t.Kind == Timestamp && (p.take("WITH", "LOCAL", "TIME", "ZONE") || p.take("WITH", "TIME", "ZONE")) {
+		t.OptionalZone = t.Kind == Timestamp && p.take("WITH", "OPTIONAL", "TIME", "ZONE")
+		if t.Kind == Timestamp && (t.OptionalZone || p.take("WITH", "LOCAL", "TIME", "ZONE") || p.take("WITH", "TIME", "ZONE")) {
 			t.Kind = Instant
 		} else if t.Kind != Instant {
 			p.take("WITHOUT", "TIME", "ZONE")

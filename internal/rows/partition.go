@@ -55,7 +55,14 @@ func (s FileSettings) appendPartitionValue(dst []byte, text string, t *Type) ([]
 	if err != nil {
 		return dst, err
 	}
-	return normalize(dst, v)
+	out, err := normalize(dst, v)
+	switch {
+	case err != nil && text == "NULL" && t.Kind != String: // as DuckDB writes it
+		return normalize(dst, nil)
+	case err != nil && t.Kind == Boolean: // Python writes True
+		return normalize(dst, bytes.ToLower(v))
+	}
+	return out, err
 }
 
 // Without returns the constants that have none of the names. A column of the file itself wins over a directory.

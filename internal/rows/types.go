@@ -73,6 +73,8 @@ type Type struct {
 	Key       *Type   // of a Map
 	Elem      *Type   // elements of an Array, values of a Map
 	Fields    Columns // of a Row
+	// OptionalZone lets an Instant without an offset stay a local time, unless a zone is set. Python's datetime holds both.
+	OptionalZone bool
 }
 
 // String returns the type in the notation of ParseColumns.

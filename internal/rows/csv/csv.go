@@ -31,9 +31,9 @@ type ReadSettings struct {
 	textfile.DateSettings
 	SkipLines int       `key:"csv.skip-lines" default:"-1" min:"-1" doc:"The number of lines above the header. With -1 the header is searched for."`
 	Comments  bool      `key:"csv.allow-comments" default:"false" doc:"Whether lines that start with # are skipped."`
-	NoQuotes  bool      `key:"csv.disable-quote-character" default:"false" doc:"Whether quotes are ordinary characters."`
+	NoQuotes  string    `key:"csv.disable-quote-character" choices:"true,false" doc:"Whether quotes are ordinary characters. By default they are if a file with tabs or bars shows that."`
 	Escape    Character `key:"csv.escape-character" doc:"Inside quotes, makes the quote or escape character after it ordinary. Spark writes a backslash."`
-	Trim      bool      `key:"csv.trim-spaces" default:"true" doc:"Whether spaces around unquoted text are dropped."`
+	Trim      string    `key:"csv.trim-spaces" choices:"true,false" doc:"Whether spaces around unquoted text are dropped. By default they are if the header has such spaces."`
 }
 
 // WriteSettings are the properties that only sinks have.

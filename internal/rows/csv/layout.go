@@ -68,6 +68,12 @@ type layout struct {
 	score   int
 }
 
+// rowsEndInDelimiter reports whether all rows have one more field than the header, and that field is empty.
+func (l layout) rowsEndInDelimiter() bool {
+	width, below := l.records[l.header].width, l.records[l.header+1:]
+	return width > 1 && len(below) > 0 && !slices.ContainsFunc(below, func(r record) bool { return r.width != width+1 || len(r.cells) > width })
+}
+
 // findLayout returns the layout with the delimiter that fits best. It has no records if the file has no values.
 func (f *Format) findLayout(head []byte, eof bool, delimiters []byte) (best layout, err error) {
 	var rival byte
@@ -91,7 +97,7 @@ func (f *Format) findLayout(head []byte, eof bool, delimiters []byte) (best layo
 	case rival != 0 && best.records[best.header].width > 1:
 		err = rows.Mismatched("both %q and %q could separate the fields; set csv.field-delimiter", best.delimiter, rival)
 	case f.Columns == nil && best.records[0].cells == nil:
-		err = rows.Mismatched("in the first line, %v; correct it, or set csv.skip-lines", errAfterQuote)
+		err = rows.Mismatched("in the first line, %v; otherwise correct it, or set csv.skip-lines", errAfterQuote)
 	case f.Columns == nil && f.Read.SkipLines < 0:
 		best.header, err = headerByShape(best.records)
 		if best.header > 0 && !best.records[best.header].afterBlank && len(delimiters) > 1 && f.hasOneColumn(head, eof) {

@@ -24,7 +24,9 @@ type reader struct {
 	named, width int    // fields up to the last one with a name, and all fields
 	columns      []column
 	constants    rows.Constants
-	skipped      int // lines above the header that were taken for a title
+	skipped      int  // lines above the header that were taken for a title
+	doubtsQuotes bool // the start of the file does not show whether quotes enclose fields
+	empty        emptyRows
 	row, scratch []byte
 }
 
@@ -103,9 +105,17 @@ func (r *reader) readHead(file rows.File) error {
 	if r.named, r.width = len(header.cells), header.width; r.named > 1 {
 		r.header = slices.Clone(head[header.start:header.end])
 	}
+	if r.format.Header && l.rowsEndInDelimiter() {
+		r.width++
+	}
 	if err := r.chooseColumns(header.cells); err != nil {
 		return err
 	}
+	if r.format.Read.Trim == "" {
+		r.trim = r.isPadded(head[header.start:header.end])
+	}
+	r.learnQuoting(head[header.start:header.end], head[header.end:], eof)
+	r.learnEmptyRows(head, file.EventTime)
 	if r.format.Columns != nil {
 		r.learnSpellings(r.sample(head[header.end:], eof, len(head)))
 	}
@@ -150,7 +160,7 @@ func (r *reader) chooseColumns(names []string) error {
 		return rows.Mismatched("in the header, %v", textfile.ErrEncoding)
 	}
 	s := r.format.FileSettings
-	declared := s.Columns.Names()
+	declared, taken := s.Columns.Names(), map[string]int{}
 	for i, name := range names {
 		if name == "" { // as pandas writes its index
 			names[i] = fmt.Sprint("column", i+1)
@@ -158,6 +168,7 @@ func (r *reader) chooseColumns(names []string) error {
 			names[i] = norm.NFC.String(name)
 		}
 		if len(declared) == 0 {
+			names[i] = unused(names[i], taken)
 			s.Columns = append(s.Columns, rows.Column{Name: names[i], Type: rows.Type{Kind: rows.String}})
 		}
 	}
@@ -171,6 +182,14 @@ func (r *reader) chooseColumns(names []string) error {
 		}
 	}
 	return err
+}
+
+// unused returns a name for a column, which is a_1 for the second one named a, as in DuckDB. taken counts the uses of each name.
+func unused(name string, taken map[string]int) string {
+	for taken[name]++; taken[name] > 1; taken[name]++ {
+		name = fmt.Sprint(name, "_", taken[name]-1)
+	}
+	return name
 }
 
 // learnSpellings lets the values that can be read in only one way decide how the others of their column are read.
@@ -211,10 +230,19 @@ func (r *reader) Inferred() string {
 	if r.skipped > 0 {
 		found = append(found, fmt.Sprintf("the header is line %d", max(r.format.Read.SkipLines, 0)+r.skipped+1))
 	}
+	if r.noQuotes && r.format.Read.NoQuotes == "" {
+		found = append(found, "quotes are text")
+	}
+	if r.trim && r.format.Read.Trim == "" {
+		found = append(found, "spaces around fields are padding")
+	}
+	if r.empty.skipped > 0 {
+		found = append(found, fmt.Sprintf("empty rows that were skipped: %d", r.empty.skipped))
+	}
 	for _, c := range r.columns {
 		if c.numbers == (numberStyle{',', observed}) {
 			found = append(found, c.Name+" has a decimal comma")
-		} else if c.dateOrder != "" && r.DateOrder == "" {
+		} else if c.dateOrder != "" && r.format.Read.DateOrder == "" {
 			found = append(found, c.Name+" has the date order "+c.dateOrder)
 		}
 	}
@@ -228,38 +256,24 @@ func (r *reader) Inferred() string {
 
 func (r *reader) Next() ([]byte, error) {
 	for len(r.Data) > 0 || !r.EOF {
-		n, err := r.split(r.Data, r.EOF)
+		n, err := r.cut()
 		if err != nil {
-			if err = r.moreOrFail(err); err != nil {
-				return nil, err
-			}
-		} else if record := r.Take(n, r.lines); !r.blank() {
-			if err = r.convert(record); err != nil {
+			return nil, err
+		}
+		if !r.blank() {
+			record := r.Take(n, r.lines)
+			if r.empty.measured, err = false, r.convert(record); err != nil {
 				err = r.explain(err)
 			}
 			return r.Result(record, r.row, err)
 		}
+		if isRow, err := r.takeEmpty(n); err != nil {
+			return nil, err
+		} else if isRow {
+			return r.row, nil
+		}
 	}
 	return nil, io.EOF
-}
-
-// moreOrFail reads more text if the record needs it. Otherwise it fails only the record's first line, so that a stray
-// quote does not swallow the rows after it.
-func (r *reader) moreOrFail(cause error) error {
-	if errors.Is(cause, errMore) {
-		if err := r.More(); !errors.Is(err, rows.ErrTooLarge) {
-			return err
-		}
-		cause = rows.Reject("a quote is not closed within 16 MiB")
-	}
-	line, err := r.Line()
-	if err != nil {
-		return err
-	}
-	if r.escape == 0 && bytes.Contains(line, []byte{'\\', r.quote}) {
-		cause = rows.Reject("%v; if backslashes escape quotes, set csv.escape-character to a backslash", cause)
-	}
-	return r.Failed(line, cause)
 }
 
 var totalLabel = regexp.MustCompile(`(?i)^\s*((grand |sub)?totals?|sum)\b`)
@@ -280,7 +294,10 @@ func (r *reader) explain(err error) error {
 }
 
 func (r *reader) convert(record []byte) (err error) {
-	if n := len(r.fields); n < r.named || n > r.width || slices.ContainsFunc(r.fields[r.named:], func(f field) bool { return len(f.text) > 0 }) {
+	if n := len(r.fields); n < r.named || n > r.width || slices.ContainsFunc(r.fields[r.named:], field.hasValue) {
+		if r.lines > 1 {
+			return rows.Reject("expected %d fields, got %d in %d lines that quotes join; %s", r.named, n, r.lines, quoteRemedy)
+		}
 		return rows.Reject("expected %d fields separated by %q, got %d", r.named, r.delimiter, n)
 	}
 	if bytes.Equal(bytes.TrimPrefix(record, []byte("\uFEFF")), r.header) {
@@ -350,7 +367,7 @@ func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) 
 	if converted, err := r.appendText(dst, c, text); err == nil {
 		return converted, nil
 	}
-	iso, err := r.ISO(string(text), c.Type.Kind, c.dateOrder)
+	iso, err := r.format.Read.ISO(string(text), c.Type.Kind, c.dateOrder)
 	if err != nil {
 		return dst, err
 	}

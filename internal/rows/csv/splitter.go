@@ -3,6 +3,7 @@ package csv
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
@@ -13,8 +14,9 @@ const maxFields = 1 << 16
 
 var (
 	errMore       = errors.New("the record continues after the text")
-	errOpenQuote  = rows.Reject("a quote is not closed")
-	errAfterQuote = rows.Reject("a quote is not closed, or a quote inside a field is not doubled")
+	errOpenQuote  = rows.Reject("a quote is not closed; %s", quoteRemedy)
+	errLongQuote  = rows.Reject("a quote is not closed within 16 MiB; %s", quoteRemedy)
+	errAfterQuote = rows.Reject("a quote is not closed, or a quote inside a field is not doubled; %s", quoteRemedy)
 	errTooWide    = rows.Reject("the record has more than %d fields", maxFields)
 )
 
@@ -23,6 +25,8 @@ type field struct {
 	quoted bool
 	plain  bool // the text needs no escape in JSON
 }
+
+func (f field) hasValue() bool { return len(bytes.TrimSpace(f.text)) > 0 }
 
 // Classes of bytes outside quotes.
 const (
@@ -33,10 +37,10 @@ const (
 
 // splitter cuts records into fields. encoding/csv does not say whether a field was quoted, and allocates each record.
 type splitter struct {
-	ReadSettings
-	delimiter, quote byte
-	escape           byte // 0 if quotes are only doubled
-	class            [256]byte
+	comments, noQuotes, trim bool
+	delimiter, quote         byte
+	escape                   byte // 0 if quotes are only doubled
+	class                    [256]byte
 
 	fields    []field // of the last record
 	lines     int     // of the last record
@@ -44,7 +48,8 @@ type splitter struct {
 }
 
 func (f *Format) newSplitter(delimiter byte) *splitter {
-	s := &splitter{ReadSettings: f.Read, delimiter: delimiter, quote: byte(f.Quote)}
+	s := &splitter{delimiter: delimiter, quote: byte(f.Quote)}
+	s.comments, s.noQuotes, s.trim = f.Read.Comments, f.Read.NoQuotes == "true", f.Read.Trim == "true"
 	if f.Read.Escape != f.Quote {
 		s.escape = byte(f.Read.Escape)
 	}
@@ -60,7 +65,7 @@ func (f *Format) newSplitter(delimiter byte) *splitter {
 // split cuts the first record of the text, and returns its length with the line end.
 func (s *splitter) split(text []byte, eof bool) (n int, err error) {
 	s.fields, s.undoubled, s.lines = s.fields[:0], s.undoubled[:0], 1
-	if s.Comments && len(text) > 0 && text[0] == '#' {
+	if s.comments && len(text) > 0 && text[0] == '#' {
 		n, _ = textfile.FirstLine(text, eof)
 	} else if n, err = s.splitFields(text, eof); err != nil {
 		return 0, err
@@ -71,10 +76,26 @@ func (s *splitter) split(text []byte, eof bool) (n int, err error) {
 	return n, nil
 }
 
+// splitWithoutQuotes is split for one line whose quotes are text.
+func (s *splitter) splitWithoutQuotes(text []byte, eof bool) (int, error) {
+	s.noQuotes = true
+	defer func() { s.noQuotes = false }()
+	return s.split(text, eof)
+}
+
+// isPadded reports whether a line has spaces around an unquoted value.
+func (s *splitter) isPadded(line []byte) bool {
+	_, err := s.split(line, true)
+	return err == nil && slices.ContainsFunc(s.fields, func(f field) bool {
+		value := bytes.Trim(f.text, " ")
+		return !f.quoted && 0 < len(value) && len(value) < len(f.text)
+	})
+}
+
 func (s *splitter) splitFields(text []byte, eof bool) (i int, err error) {
 	for ; len(s.fields) < maxFields; i++ {
 		start := i
-		if i = s.skipSpaces(text, i); i < len(text) && text[i] == s.quote && !s.NoQuotes {
+		if i = s.skipSpaces(text, i); i < len(text) && text[i] == s.quote && !s.noQuotes {
 			if i, err = s.quoted(text, i+1, eof); err != nil {
 				return 0, err
 			}
@@ -84,7 +105,7 @@ func (s *splitter) splitFields(text []byte, eof bool) (i int, err error) {
 				classes |= s.class[text[i]]
 			}
 			end := i
-			if s.Trim {
+			if s.trim {
 				for start = first; end > start && text[end-1] == ' '; {
 					end--
 				}
@@ -154,7 +175,7 @@ func (s *splitter) unescape(text []byte, start, quote int) int {
 // blank reports whether the last record is an empty row: nothing but delimiters and spaces.
 func (s *splitter) blank() bool {
 	for _, f := range s.fields {
-		if f.quoted || len(bytes.TrimSpace(f.text)) > 0 {
+		if f.quoted || f.hasValue() {
 			return false
 		}
 	}

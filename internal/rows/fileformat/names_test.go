@@ -80,3 +80,29 @@ func TestPartition_GivesColumns(t *testing.T) {
 	rowstest.Equal(t, "without a header", readWith(noHeader, []byte("1,2\n"), partition...), []string{`{"a":1,"b":2,"n":7}`})
 	rowstest.Equal(t, "with all columns", readWith(noHeader, []byte("1,5,2\n"), partition...), []string{`{"a":1,"n":5,"b":2}`})
 }
+
+func TestRowType_TakesTimesWithAndWithoutAnOffset(t *testing.T) {
+	const columns, fields = "csv&columns=a TIMESTAMP_LTZ, p TIMESTAMP_LTZ", "a TIMESTAMP WITH OPTIONAL TIME ZONE, p TIMESTAMP WITH OPTIONAL TIME ZONE"
+	in := file([]byte("a\n29.03.2026 00:30\n2026-03-29T01:30:00+01:00"))
+	in.Partition = []rows.PartitionValue{{Column: "p", Text: "2026-01-01 01:00:00"}}
+	for text, want := range map[string][]string{
+		columns:                       {`{"a":"2026-03-29T00:30:00","p":"2026-01-01T01:00:00"}`, `{"a":"2026-03-29T00:30:00Z","p":"2026-01-01T01:00:00"}`},
+		columns + "&time-zone=+01:00": {`{"a":"2026-03-28T23:30:00Z","p":"2026-01-01T00:00:00Z"}`, `{"a":"2026-03-29T00:30:00Z","p":"2026-01-01T00:00:00Z"}`},
+	} {
+		got, _ := readSome(typed(t, text, fields), in, nil, 9)
+		rowstest.Equal(t, text, got, want)
+	}
+}
+
+func TestPartition_SpellingsOfOtherWriters(t *testing.T) {
+	in := file([]byte(`{"id":1}`))
+	in.Partition = []rows.PartitionValue{{Column: "n", Text: "NULL"}, {Column: "b", Text: "True"}, {Column: "s", Text: "NULL"}}
+	got, _ := readSome(typed(t, "json", "id INT, n INT, b BOOLEAN, s STRING"), in, nil, 9)
+	rowstest.Equal(t, "rows", got, []string{`{"id":1,"n":null,"b":true,"s":"NULL"}`})
+}
+
+func TestRowType_ConvertsTheTimesOfParquet(t *testing.T) {
+	data := write(t, "parquet&columns=a TIMESTAMP, b DATE, c TIMESTAMP", []string{`{"a":"2026-01-02","b":"2026-01-02","c":"2026-01-02T01:00:00"}`, `{}`})
+	f := typed(t, "parquet&time-zone=+01:00", "a DATE, b TIMESTAMP, c TIMESTAMP_LTZ")
+	rowstest.Equal(t, "rows", read(f, data, 9), []string{`{"a":"2026-01-02","b":"2026-01-02T00:00:00","c":"2026-01-02T00:00:00Z"}`, `{"a":null,"b":null,"c":null}`})
+}

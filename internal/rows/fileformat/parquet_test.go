@@ -50,6 +50,29 @@ func TestParquet_DeclaredColumns(t *testing.T) {
 	expect(t, []string{"parquet", strings.Replace(data, "hi", "ho", 1), "wrong checksum"}, 9)
 }
 
+func TestParquet_DurationsOfArrowKeepTheirUnit(t *testing.T) {
+	path := save(t, "f.parquet", nil)
+	rowstest.Python(t, `import sys, datetime, pyarrow as pa, pyarrow.parquet as pq
+d = datetime.timedelta(seconds=90)
+columns = {"kind": pa.array(["x"]).dictionary_encode(), "none": pa.nulls(1), "n": pa.array([2**64 - 1], pa.uint64())}
+columns |= {unit: pa.array([d], pa.duration(unit)) for unit in ("s", "ms", "us", "ns")}
+columns["laps"] = pa.array([[{"n": 1, "took": -d}]])
+columns["by"] = pa.array([[("a", d)]], pa.map_(pa.large_string(), pa.duration("s")))
+pq.write_table(pa.table(columns), sys.argv[1])`, path)
+	data := load(t, path)
+	const want = `{"kind":"x","none":null,"n":18446744073709551615,"s":"PT1M30S","ms":"PT1M30S","us":"PT1M30S","ns":"PT1M30S",` +
+		`"laps":[{"n":1,"took":"-PT1M30S"}],"by":{"a":"PT1M30S"}}`
+	rowstest.Equal(t, "all columns", read(source(t, "parquet"), data, 9), []string{want})
+	rowstest.Equal(t, "for a type", read(typed(t, "parquet", "ms BIGINT"), data, 9), []string{strings.Replace(want, `"ms":"PT1M30S"`, `"ms":90000`, 1)})
+	expect(t, []string{"parquet&columns=s STRING, ms BIGINT", string(data), `{"s":"PT1M30S","ms":90000}`}, 9)
+}
+
+func TestParquet_IntervalsOfDuckDB(t *testing.T) {
+	path := save(t, "f.parquet", nil)
+	rowstest.DuckDB(t, "copy (select interval '14 months 2 days 90.5 seconds' a, interval '0 seconds' b) to '"+path+"'")
+	expect(t, []string{"parquet", string(load(t, path)), `{"a":"P14M2DT1M30.5S","b":"PT0S"}`}, 9)
+}
+
 func TestPublic_Parquet(t *testing.T) {
 	// The reason for each part of a name. The checksums are wrong on purpose.
 	refusals := map[string]string{".encrypted": "encrypted", "corrupt-checksum": "wrong checksum", "large_string_map": "larger than 256 MiB"}

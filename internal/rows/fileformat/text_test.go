@@ -25,6 +25,7 @@ const (
 	numbers = "csv&columns=a DECIMAL"
 	dates   = "csv&columns=b TIMESTAMP"
 	oneX    = `{"a":1,"b":"é"}`
+	nulls   = `{"a":null,"b":null}`
 	textX   = `{"a":"1","b":"é"}`
 )
 
@@ -41,6 +42,23 @@ var savedFiles = [][]string{
 	{pair, "1,é", "set csv.header to false"},
 	{pair, "a,b\n1,\"x\ny\"\n1\n1,x,\na,b\n,\"\"", `"x\ny"`, "line 4: expected 2 fields", "got 3", "repeats the header", `{"a":null,"b":""}`},
 	{pair, "a,b\n1,\"open\n1,é\n1,\"é\"\n1,5\" disk", "line 2: a quote is not closed", oneX, oneX, `5\" disk`},
+	{pair, "a,b\n,\n\n1,é\n,\n", nulls, oneX, nulls},
+	{pair, "a,b\r\n,\r\n,\r\n1,é\r\n,\r\n1,é\r\n,\r\n\r\n,", nulls, nulls, oneX, nulls, oneX},
+	{"csv&columns=a INT NOT NULL, b STRING", "a,b\n,\n1,é\n,\n", oneX},
+	{"csv&columns=a STRING NOT NULL", "a\nx\n\n\"\"\n\n", `"x"`, `""`},
+	{"csv", "a\n\nx\n\n", "null", `"x"`, "null"},
+	{pair, "a,b\n 1 ,  x ", `{"a":1,"b":"  x "}`},
+	{pair, "a, b\n1, é", oneX},
+	{pair + "&csv.trim-spaces=true", "a,b\n1, é", oneX},
+	{pair + "&csv.trim-spaces=false", "a, b\n1, é", `" é"`},
+	{pair, "a\tb\n1\t\"x\"\n2\t\"y\n3\t\"z\" 2", `"\"x\""`, `"\"y"`, `"\"z\" 2"`},
+	{"csv", "a|b\n1|\"y", `"\"y"`},
+	{pair, "a\tb\n1\t\"x\ny\"\n2\t\"y", `"x\ny"`, "csv.disable-quote-character"},
+	{pair, "\"a\"\tb\n2\t\"y", "csv.disable-quote-character"},
+	{pair, "a\tb\n1\t\"5\\\" disk\"", "csv.escape-character"},
+	{pair, "a\tb\n1\t\"x\n2\t12\"\n1\té", "line 2: quotes enclose several lines", oneX},
+	{pair + "&csv.disable-quote-character=false", "a\tb\n1\t\"x\n2\t12\"", `"x\n2\t12"`},
+	{pair, "a,b\n\"x,1\n2,12\"", "csv.disable-quote-character"},
 	{pair, "a,B, B\n1,2,3", "both named"},
 	{pair + " NOT NULL", "a,b\n1,", `{"a":1,"b":""}`},
 	{pair + " NOT NULL", "a\n1", `Mismatch f: the file has no column "b"`},
@@ -54,6 +72,11 @@ var savedFiles = [][]string{
 	{"csv", "name\nSmith, J\nDoe, J", "csv.skip-lines"},
 	{"csv&csv.skip-lines=1", "x,y\na,b\n1,é", textX},
 	{"csv", "a,b;c\n1,2;3", "set csv.field-delimiter"},
+	{"csv", "a,a,a_1,a\n1,2,3,4", `{"a":"1","a_1":"2","a_1_1":"3","a_2":"4"}`},
+	{"csv", "a,b\n1,é,\n1,é,\n", textX, textX},
+	{pair, "a|b\n1|é|\n", oneX},
+	{"json", oneX + oneX + " " + oneX + "\n" + oneX, oneX, oneX, oneX, oneX},
+	{"json&columns=a INT, b STRING", "{\"a\":1,\n \"b\":\"é\"}\n" + oneX, oneX, oneX},
 	{"csv", ",a\n0,007", `{"column1":"0","a":"007"}`},
 	{"csv", "path\nhome|cart\nitem|42", "or to a comma for one column"},
 	{"csv&csv.field-delimiter=,", "path\nhome|cart", `{"path":"home|cart"}`},
@@ -114,6 +137,37 @@ func TestCSV_OneStrayCellDoesNotDecideItsColumn(t *testing.T) {
 	expect(t, append([]string{numbers, "a\n\"12,5\"\n" + strings.Repeat("1.759\n", 21), `"12.5"`}, slices.Repeat([]string{"set decimal-separator"}, 21)...), 99)
 }
 
+func TestCSV_StrayQuoteAfterTheHead(t *testing.T) {
+	long := strings.Repeat("x", 300<<10)
+	expect(t, []string{pair, "a\tb\n1\t" + long + "\n2\t\"y\n1\té\n3\t\"z\" 2\n1\té", `xx"}`, `"\"y"`, oneX, `"\"z\" 2"`, oneX}, 2)
+}
+
+func TestCSV_EmptyRowsBeyondABlock(t *testing.T) {
+	const n = 100_000
+	run := strings.Repeat(",\r\n", n)
+	expect(t, slices.Concat([]string{pair, "a,b\r\n" + run + "1,é\r\n" + run}, slices.Repeat([]string{nulls}, n), []string{oneX}), 30_000)
+}
+
+func TestCSV_EmptyRowHasNoEventTime(t *testing.T) {
+	in := file([]byte("a,b\n,\n1,é\n"))
+	in.EventTime = "a"
+	r, err := source(t, pair).NewReader(in, nil)
+	require.NoError(t, err)
+	row, err := r.Next()
+	if said := r.(rows.Inferrer).Inferred(); string(row) != oneX || !strings.Contains(said, "skipped: 1") {
+		t.Errorf("got %s, %v and the log %q; want the second row, and a count of the first", row, err, said)
+	}
+}
+
+func TestCSV_RowsOfNullsComeBack(t *testing.T) {
+	for _, want := range [][]string{{nulls, textX, nulls, nulls}, {nulls}, {`{"a":null}`, `{"a":""}`, `{"a":" "}`, `{"a":"NULL"}`, `{"a":null}`}} {
+		data := write(t, "csv", want)
+		rowstest.Equal(t, "ours", read(source(t, "csv"), data, 1), want)
+		query := "from read_csv(?, header = true, all_varchar = true, allow_quoted_nulls = false)"
+		rowstest.Equal(t, "DuckDB", rowstest.DuckDB(t, query, save(t, "f.csv", data)), want)
+	}
+}
+
 func TestCSV_SaysWhatItInferred(t *testing.T) {
 	r, err := source(t, "csv&columns=a DOUBLE, b DATE, c INT").NewReader(file([]byte("Orders\n\na;b\n1,5;13/01/2026")), nil)
 	require.NoError(t, err)
@@ -159,11 +213,19 @@ func TestText_ReadsFilesOfDuckDB(t *testing.T) {
 	}
 }
 
+func TestText_ReadsBzip2(t *testing.T) {
+	path := save(t, "f", nil)
+	rowstest.Python(t, `import sys, bz2; open(sys.argv[1], "wb").write(bz2.compress(b"a,b\n") + bz2.compress("1,é\n1,é".encode(), 1))`, path)
+	data := string(load(t, path))
+	expect(t, []string{pair, data, oneX, oneX}, 1)
+	expect(t, []string{pair, data[:len(data)-9], "damaged or cut off"}, 1)
+}
+
 func TestPublic_CSV(t *testing.T) {
 	files := rowstest.PublicFiles(t, "csv/*.csv")
 	for _, path := range files {
 		want := rowstest.Python(t, `import sys, csv, rowstest; rowstest.show(csv.DictReader(open(sys.argv[1], newline="")))`, path)
-		rowstest.Equal(t, path, read(source(t, "csv&csv.trim-spaces=false"), load(t, path), 2), want)
+		rowstest.Equal(t, path, read(source(t, "csv"), load(t, path), 2), want)
 	}
 	t.Logf("%d files read", len(files))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// JSON is JSON Lines. It also reads one array of objects, and objects that are indented over several lines.
+// JSON is JSON Lines. It also reads one array of objects, and objects that have several lines or share one.
 type JSON struct {
 	rows.FileSettings
 	Read  JSONReadSettings
@@ -31,6 +31,14 @@ var (
 	indentedStart = regexp.MustCompile(`^\s*\{[ \t]*[\r\n]\s*"`)
 )
 
+// ignoresLines reports whether the first object of a file has several lines, or another object on its line, as Amazon's Firehose writes.
+func ignoresLines(start []byte) bool {
+	start = bytes.TrimSpace(start[:min(len(start), textfile.HeadSize)])
+	n := elementLength(start)
+	return n > 0 && start[0] == '{' && json.Valid(start[:n]) &&
+		(hasLineEnd(start[:n]) || bytes.HasPrefix(bytes.TrimLeft(start[n:], " \t"), []byte("{")))
+}
+
 // Extension implements rows.FileFormat.
 func (j *JSON) Extension() string { return ".jsonl" + j.Write.Extension() }
 
@@ -41,7 +49,7 @@ func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
 		return nil, err
 	}
 	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data), spellings: j.spellingsOf(in.Data)}
-	if r.inArray || indentedStart.Match(in.Data) {
+	if r.inArray || indentedStart.Match(in.Data) || ignoresLines(in.Data) {
 		r.record = r.element
 	}
 	if j.Columns != nil {

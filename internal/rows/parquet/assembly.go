@@ -1,7 +1,8 @@
 package parquet
 
 import (
-	"github.com/parquet-go/parquet-go/deprecated"
+	"time"
+
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
@@ -12,8 +13,9 @@ type node struct {
 	element           *format.SchemaElement
 	name              string // in a row
 	children          []*node
-	defined, repeated int // the levels of an entry in which the node is present, and in which it repeats
-	leaf              int // index among the columns of a row group
+	defined, repeated int           // the levels of an entry in which the node is present, and in which it repeats
+	leaf              int           // index among the columns of a row group
+	unit              time.Duration // of a column of durations; else 0
 }
 
 func (n *node) repeats() bool { return n.element.RepetitionType.V == format.Repeated }
@@ -176,11 +178,8 @@ func (r *reader) leaf(n *node) assembler {
 	if !e.Type.Valid || c.size <= 0 && e.Type.V != format.ByteArray {
 		fail("column %q has no valid type", e.Name)
 	}
-	if e.ConvertedType.Valid && e.ConvertedType.V == deprecated.Interval {
-		fail("column %q: the type INTERVAL is not supported; declare the other columns", e.Name)
-	}
 	r.columns = append(r.columns, c)
-	printValue := r.printer(e)
+	printValue := r.printer(n)
 	return func(dst []byte) (_ []byte, err error) {
 		if c.definition != n.defined {
 			fail("column %q lacks a value", e.Name)

@@ -3,6 +3,7 @@ package parquet
 import (
 	"cmp"
 	"iter"
+	"slices"
 
 	"github.com/parquet-go/parquet-go/format"
 
@@ -49,6 +50,16 @@ func markText(n *node, t *rows.Type) {
 	}
 }
 
+// keepCounts leaves durations as counts of their unit where a number is declared.
+func keepCounts(n *node, t *rows.Type) {
+	if t.Kind.Numeric() {
+		n.unit = 0
+	}
+	for part, t := range n.parts(t) {
+		keepCounts(part, t)
+	}
+}
+
 // respell gives the columns at all levels the names of the fields that they stand for. The error is a *rows.Mismatch.
 func respell(n *node, t *rows.Type) error {
 	names, err := t.Fields.Respell(n.names())
@@ -59,4 +70,41 @@ func respell(n *node, t *rows.Type) error {
 		err = cmp.Or(err, respell(part, t))
 	}
 	return err
+}
+
+// timeKind returns Date or Timestamp for such a column, and JSON for any other.
+func timeKind(n *node) rows.Kind {
+	switch t := logicalType(n.element).(type) {
+	case *format.DateType:
+		return rows.Date
+	case *format.TimestampType:
+		if !t.IsAdjustedToUTC {
+			return rows.Timestamp
+		}
+	}
+	return rows.JSON
+}
+
+// withTimesOf converts dates and local times whose fields have another kind of time. pandas, for example, writes dates as timestamps.
+// A value that does not fit stays as it is, for the program to reject.
+func (r *reader) withTimesOf(fields rows.Columns, root *node, members []member) []member {
+	for i, m := range members {
+		field, kind := slices.IndexFunc(fields, func(c rows.Column) bool { return c.Name == m.name }), timeKind(root.children[i])
+		if field < 0 || kind == rows.JSON {
+			continue
+		}
+		t := fields[field].Type
+		if !t.Kind.Temporal() || t.Kind == kind || t.OptionalZone && kind == rows.Timestamp {
+			continue
+		}
+		t.Precision = 9
+		normalize := r.converter.Normalizer(&t)
+		members[i].value = converted(m.value, func(dst []byte, v rows.Value) ([]byte, error) {
+			if out, err := normalize(dst, v); err == nil {
+				return out, nil
+			}
+			return append(dst, v...), nil
+		})
+	}
+	return members
 }

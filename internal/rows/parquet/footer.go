@@ -5,9 +5,15 @@ import "github.com/parquet-go/parquet-go/format"
 // footer has the fields of format.FileMetaData that a reader needs. It takes far less memory, and accepts a
 // key without a value, which the library refuses.
 type footer struct {
-	Schema    []format.SchemaElement `thrift:"2,required"`
-	NumRows   int64                  `thrift:"3,required"`
-	RowGroups []rowGroup             `thrift:"4,required"`
+	Schema     []format.SchemaElement `thrift:"2,required"`
+	NumRows    int64                  `thrift:"3,required"`
+	RowGroups  []rowGroup             `thrift:"4,required"`
+	Properties []property             `thrift:"5,optional"`
+}
+
+type property struct {
+	Key   string `thrift:"1,optional"`
+	Value string `thrift:"2,optional"`
 }
 
 type rowGroup struct {

@@ -70,7 +70,14 @@ func float(v []byte) float64 {
 // printer appends the JSON of a value.
 type printer func(dst, v []byte) ([]byte, error)
 
-func (r *reader) printer(e *format.SchemaElement) printer {
+func (r *reader) printer(n *node) printer {
+	e := n.element
+	if n.unit != 0 && e.Type.V == format.Int64 {
+		return func(dst, v []byte) ([]byte, error) { return rows.AppendDuration(dst, integer(v), n.unit), nil }
+	}
+	if e.ConvertedType.Valid && e.ConvertedType.V == deprecated.Interval && valueSize(e) == 12 {
+		return printInterval
+	}
 	switch e.Type.V {
 	case format.Boolean:
 		return func(dst, v []byte) ([]byte, error) { return strconv.AppendBool(dst, v[0] != 0), nil }
@@ -148,6 +155,18 @@ func printInt96(dst, v []byte) ([]byte, error) {
 	nanoseconds, days := integer(v[:8]), integer(v[8:])-julian1970
 	t := time.UnixMicro(days*microsPerDay + nanoseconds/1000).Add(time.Duration(nanoseconds % 1000))
 	return rows.AppendTime(dst, t, rows.Instant), nil
+}
+
+// printInterval prints months, days and milliseconds in ISO 8601.
+func printInterval(dst, v []byte) ([]byte, error) {
+	dst = append(dst, `"P`...)
+	for i, letter := range []byte("MD") {
+		if n := binary.LittleEndian.Uint32(v[4*i:]); n > 0 {
+			dst = append(strconv.AppendUint(dst, uint64(n), 10), letter)
+		}
+	}
+	clock := rows.AppendDuration(make([]byte, 0, 32), int64(binary.LittleEndian.Uint32(v[8:])), time.Millisecond)
+	return append(dst, clock[len(`"P`):]...), nil
 }
 
 func printFloat16(dst, v []byte) ([]byte, error) {

@@ -100,6 +100,7 @@ func (r *reader) readFooter() (root *node) {
 	}
 	p := schemaParser{elements: metadata.Schema}
 	root, r.groups = p.parse(nil, 0), metadata.RowGroups
+	root.markDurations(metadata.durationUnits(p.leaves))
 	for _, g := range r.groups {
 		if r.total += g.NumRows; g.NumRows < 0 || r.total < 0 || len(g.Columns) != p.leaves {
 			fail("a row group does not fit the schema")
@@ -114,9 +115,10 @@ func (r *reader) readFooter() (root *node) {
 // project returns the declared columns, converted to their types, or else all columns.
 func (r *reader) project(root *node, s rows.FileSettings) (members []member, err error) {
 	r.constants = s.Constants(r.file).Without(root.names())
+	keepCounts(root, &rows.Type{Kind: rows.Row, Fields: s.Spellings()})
 	if s.Columns == nil {
 		err = respell(root, &rows.Type{Kind: rows.Row, Fields: s.RowType})
-		return r.members(root), err
+		return r.withTimesOf(s.RowType, root, r.members(root)), err
 	}
 	s.Columns = s.Columns.Without(r.constants.Names())
 	indexes, err := s.Match(root.names())

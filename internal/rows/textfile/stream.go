@@ -3,6 +3,7 @@ package textfile
 import (
 	"bufio"
 	"bytes"
+	"compress/bzip2"
 	"errors"
 	"fmt"
 	"io"
@@ -57,7 +58,6 @@ var (
 		"PK\x03\x04":       "a ZIP archive or an Excel workbook; unpack it, or save it as CSV",
 		"\xd0\xcf\x11\xe0": "an Excel workbook; save it as CSV",
 		"Obj\x01":          "an Avro container file, which is not supported",
-		"BZh91AY&":         "packed with bzip2; use gzip or zstd",
 		"\xfd7zXZ":         "packed with xz; use gzip or zstd",
 	}
 )
@@ -121,7 +121,7 @@ func (s *stream) open(f rows.File, declared Encoding) error {
 }
 
 func (s *stream) unpack() error {
-	start, _ := s.raw.Peek(4) // s.file keeps the error
+	start, _ := s.raw.Peek(10) // s.file keeps the error
 	switch extension := strings.ToLower(path.Ext(s.file.Name)); {
 	case len(start) == 0:
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")) || extension == ".gz":
@@ -130,12 +130,14 @@ func (s *stream) unpack() error {
 			return err
 		}
 		s.unpacker = r
-	case string(start) == "\x28\xb5\x2f\xfd" || extension == ".zst":
+	case bytes.HasPrefix(start, []byte("\x28\xb5\x2f\xfd")) || extension == ".zst":
 		r, err := zstd.NewReader(s.raw, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
 		if err != nil {
 			return err
 		}
 		s.unpacker = r.IOReadCloser()
+	case bytes.HasPrefix(start, []byte("BZh")) && bytes.HasSuffix(start, []byte("1AY&SY")) || extension == ".bz2":
+		s.unpacker = io.NopCloser(bzip2.NewReader(s.raw))
 	}
 	return nil
 }

@@ -150,7 +150,7 @@ func (r *reader) open(ctx context.Context, f *file) error {
 	if r.cursors[f.id] = c; c.Version != f.Version {
 		return storage.ErrChanged
 	}
-	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size}
+	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size, EventTime: r.EventTime}
 	if r.Partition {
 		in.Partition = f.partition()
 	}
@@ -244,6 +244,7 @@ func (r *reader) leave(f *file, cause error) (err error) {
 	if err != nil {
 		return err
 	}
+	r.logInferred(f)
 	if r.advance(f, f.Size); done {
 		r.finished.set(f.id, finished{version: uint16(hash(f.Version))})
 		delete(r.changes, f.id)

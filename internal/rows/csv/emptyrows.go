@@ -1,0 +1,62 @@
+package csv
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/textfile"
+)
+
+// emptyRows decides whether a record without values is a row of nulls, as a database writes it, or the padding of a spreadsheet.
+type emptyRows struct {
+	needsValue bool // a column cannot be null
+	mayPad     bool // lines end in CR or CRLF, as those of spreadsheets do
+	// measured says that the end of the current run of empty rows is known, and padding that it is the end of the file.
+	measured, padding bool
+	skipped           int
+}
+
+func (r *reader) learnEmptyRows(head []byte, eventTime string) {
+	length, _ := textfile.FirstLine(head, true)
+	r.empty.mayPad = length < len(head) && head[length] == '\r'
+	r.empty.needsValue = slices.ContainsFunc(r.columns, func(c column) bool {
+		return c.Name == eventTime || c.Type.NotNull && r.width == 1 // writers quote the empty text of a single column
+	})
+}
+
+// takeEmpty handles the empty record of n bytes that has just been split, and reports whether it gave r.row. It may instead read ahead,
+// and leave the record to be split again.
+func (r *reader) takeEmpty(n int) (isRow bool, err error) {
+	e := &r.empty
+	if len(r.fields) < min(r.width, 2) || len(r.fields) == 0 { // a comment, or an empty line among several columns
+		r.Take(n, r.lines)
+		return false, nil
+	}
+	if e.mayPad && !e.measured {
+		e.measured = true
+		e.padding, err = r.restIsEmpty()
+		return false, err
+	}
+	if record := r.Take(n, r.lines); e.needsValue || e.padding || r.convert(record) != nil {
+		e.skipped++
+		return false, nil
+	}
+	return true, nil
+}
+
+// restIsEmpty reports whether no value follows in the file, or within the size of the largest record.
+func (r *reader) restIsEmpty() (bool, error) {
+	for len(bytes.TrimLeft(r.Data, string(r.delimiter)+" \t\r\n")) == 0 {
+		if r.EOF {
+			return true, nil
+		}
+		if err := r.More(); errors.Is(err, rows.ErrTooLarge) {
+			return true, nil
+		} else if err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}

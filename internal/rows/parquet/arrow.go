@@ -1,0 +1,105 @@
+package parquet
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// Parquet has no type for durations, so Arrow writes plain integers, and its own schema under this key of the footer.
+const arrowSchemaKey = "ARROW:schema"
+
+// Numbers of fields and types in Arrow's Message.fbs and Schema.fbs.
+const (
+	messageHeader                          = 2
+	schemaFields                           = 1
+	fieldTypeKind, fieldType, fieldMembers = 2, 3, 5
+	durationKind, durationUnit             = 18, 0
+)
+
+// flatBuffer is a FlatBuffer. A place outside of it reads as zero, which also stands for an absent field.
+type flatBuffer []byte
+
+func (b flatBuffer) number(at, size int) int {
+	var n [4]byte
+	if at > 0 && at <= len(b)-size {
+		copy(n[:], b[at:at+size])
+	}
+	return int(int32(binary.LittleEndian.Uint32(n[:])))
+}
+
+// follow returns the place to which the offset at a place leads.
+func (b flatBuffer) follow(at int) int { return at + b.number(at, 4) }
+
+// field returns the place of a table's field, or 0.
+func (b flatBuffer) field(table, i int) int {
+	offsets, entry := table-b.number(table, 4), 4+2*i
+	if entry >= b.number(offsets, 2) || b.number(offsets+entry, 2) == 0 {
+		return 0
+	}
+	return table + b.number(offsets+entry, 2)
+}
+
+// arrowSchema collects the leaves of an Arrow schema.
+type arrowSchema struct {
+	flatBuffer
+	units  []time.Duration // of each leaf; 0 unless it is a duration
+	visits int             // that remain, because damaged offsets can form circles
+}
+
+// durationUnits returns the unit of each column that is a duration, and 0 for the others. It returns nil without a schema of Arrow's
+// that fits the file.
+func (f *footer) durationUnits(leaves int) []time.Duration {
+	for _, entry := range f.Properties {
+		if entry.Key != arrowSchemaKey {
+			continue
+		}
+		message, _ := base64.StdEncoding.DecodeString(entry.Value) // what is cut off lacks leaves
+		s, root := arrowSchema{flatBuffer: message, visits: len(f.Schema)}, 4
+		if bytes.HasPrefix(message, []byte("\xff\xff\xff\xff")) { // since Arrow 0.15, this mark precedes the length
+			root = 8
+		}
+		s.addLeaves(s.field(s.follow(s.field(s.follow(root), messageHeader)), schemaFields), 0)
+		if len(s.units) == leaves {
+			return s.units
+		}
+	}
+	return nil
+}
+
+// addLeaves adds the leaves below the list of fields to which a place leads, and reports whether that list has any field.
+func (s *arrowSchema) addLeaves(at, depth int) bool {
+	list := s.follow(at)
+	count := s.number(list, 4)
+	for i := 1; i <= count && s.visits > 0 && depth <= 2*rows.MaxDepth; i++ {
+		s.visits--
+		if field := s.follow(list + 4*i); !s.addLeaves(s.field(field, fieldMembers), depth+1) {
+			s.units = append(s.units, s.unitOf(field))
+		}
+	}
+	return count > 0
+}
+
+func (s *arrowSchema) unitOf(field int) time.Duration {
+	if s.number(s.field(field, fieldTypeKind), 1) != durationKind {
+		return 0
+	}
+	at := s.field(s.follow(s.field(field, fieldType)), durationUnit)
+	if at == 0 {
+		return time.Millisecond
+	}
+	return map[int]time.Duration{0: time.Second, 1: time.Millisecond, 2: time.Microsecond, 3: time.Nanosecond}[s.number(at, 2)]
+}
+
+// markDurations gives the leaves below a node their units.
+func (n *node) markDurations(units []time.Duration) {
+	if n.children == nil && n.leaf < len(units) {
+		n.unit = units[n.leaf]
+	}
+	for _, child := range n.children {
+		child.markDurations(units)
+	}
+}
