@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import typing
 from collections.abc import Mapping, Sequence, Set
 from datetime import date, datetime, time
@@ -16,9 +17,11 @@ import msgspec
 from .changes import Absent
 from .typewalk import UNIONS, fields_of, hints_of, parts
 
+ANY_TIMESTAMP = "TIMESTAMP WITH OPTIONAL TIME ZONE"
+NAME_OR_ANY_TIMESTAMP = re.compile(f"(`[^`]*`)|{ANY_TIMESTAMP}")
 SQL_TYPES = {
     bool: "BOOLEAN", int: "BIGINT", float: "DOUBLE", Decimal: "DECIMAL", str: "STRING", bytes: "BYTES", bytearray: "BYTES",
-    UUID: "UUID", datetime: "TIMESTAMP_LTZ", date: "DATE", time: "TIME(6)",
+    UUID: "UUID", datetime: ANY_TIMESTAMP, date: "DATE", time: "TIME(6)",
 }
 
 
@@ -53,8 +56,13 @@ def _aliases(kind: type) -> dict[str, str | None]:
     return {name: field.alias for name, field in getattr(kind, "model_fields", {}).items()}
 
 
-def declaration(type_: Any, within: tuple[Any, ...] = ()) -> str:
-    """Returns the columns of a class in the notation of Flink SQL. `within` has the classes that contain this one."""
+def declaration(type_: Any) -> str:
+    """Returns the columns of a class in the notation of Flink SQL, where a datetime is an instant."""
+    return NAME_OR_ANY_TIMESTAMP.sub(lambda found: found[1] or "TIMESTAMP_LTZ", row_type_of(type_))
+
+
+def row_type_of(type_: Any, within: tuple[Any, ...] = ()) -> str:
+    """Returns the fields of a class as a source's `row_type`. `within` has the classes that contain this one."""
     declared = []
     for column in columns_of(type_):
         constraint = "" if column.has_default or column.nullable() else " NOT NULL"
@@ -74,7 +82,7 @@ def _sql_type(hint: Any, within: tuple[Any, ...]) -> str:
         return SQL_TYPES.get(kind, "JSON")
     if issubclass(kind, Enum):
         return _common_type([type(member.value) for member in kind], within)
-    if not issubclass(kind, tuple) and (nested := declaration(kind, within)):
+    if not issubclass(kind, tuple) and (nested := row_type_of(kind, within)):
         return f"ROW<{nested}>"
     if not issubclass(kind, (Mapping, Sequence, Set)):
         return "STRING"

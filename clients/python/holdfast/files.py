@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from ._proto import job_pb2 as job
-from .columns import declaration
+from .columns import declaration, row_type_of
 from .connectorsink import Cells, ConnectorSink
 from .errors import JobProgramError
 from .formats import Format, Properties, duration, format_properties, properties_of
@@ -49,9 +49,9 @@ class FileSource:
     def of_type(self, type_: Any) -> FileSource:
         """Returns the source for a stream of a class. Its fields are the default columns of CSV, and spell those of others."""
         typed, columns = copy.copy(self), declaration(type_)
-        if self.properties["format"] != "csv":
-            typed.row_type = columns
-        elif columns:
+        if self.properties.get("columns", columns) == columns:
+            typed.row_type = row_type_of(type_)
+        if self.properties["format"] == "csv" and columns:
             typed.properties = {"columns": columns} | self.properties
         return typed
 

@@ -3,7 +3,7 @@
 import json
 import math
 import pickle
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, make_dataclass
 from datetime import datetime, time, timezone
 from decimal import Decimal
 from enum import Enum
@@ -114,6 +114,14 @@ def test_columns_of_nested_classes():
         "`colour` STRING NOT NULL, `size` DOUBLE NOT NULL, `note` STRING, `children` ARRAY<JSON>, "
         "`owners` MAP<STRING, ROW<`id` BIGINT NOT NULL, `name` STRING NOT NULL, `bio` STRING>>"
     )
+
+
+def test_only_the_row_type_says_that_a_datetime_needs_no_offset():
+    kind = make_dataclass("Visit", [("at", datetime)])
+    source = hf.FileSource("visits", hf.Csv()).of_type(kind)
+    assert source.properties["columns"] == "`at` TIMESTAMP_LTZ NOT NULL"
+    assert source.row_type == "`at` TIMESTAMP WITH OPTIONAL TIME ZONE NOT NULL"
+    assert hf.FileSource("visits", hf.Csv("at TIMESTAMP_LTZ NOT NULL")).of_type(kind).row_type == ""
 
 
 def test_null_gives_the_default_of_a_field_that_cannot_be_none():
