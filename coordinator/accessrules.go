@@ -11,7 +11,7 @@ import (
 
 // Rules returns the access rules, or nil if none were ever set. The machine only stores them. The caller must not change the message, but may
 // keep it: a change of the rules creates a new one.
-func (m *Machine) Rules() *holdfastv1.Rules { return m.rules }
+func (view *View) Rules() *holdfastv1.Rules { return view.rules }
 
 // applySetRules replaces the rules if they are still those that the proposer has judged.
 func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResult {
@@ -31,16 +31,16 @@ func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResul
 }
 
 // NameOf returns the name of the job with this id or name. For an unknown job it returns its argument.
-func (m *Machine) NameOf(job string) (name string, known bool) {
-	if j := m.byID[job]; j != nil {
+func (view *View) NameOf(job string) (name string, known bool) {
+	if j := view.byID[job]; j != nil {
 		return j.Spec.Name, true
 	}
-	return job, m.byName[job] != nil
+	return job, view.byName[job] != nil
 }
 
 // JobsOfProcess names the jobs of which a process holds a subtask, once for each subtask.
-func (m *Machine) JobsOfProcess(id string) (names []string) {
-	for _, j := range m.jobs {
+func (view *View) JobsOfProcess(id string) (names []string) {
+	for _, j := range view.jobs {
 		ForSubtasks(j, func(_ vertexState, st subtaskState) {
 			if st.ProcessId == id && !Ended(j.Status) {
 				names = append(names, j.Spec.Name)

@@ -165,8 +165,8 @@ type EdgeSubtask struct {
 }
 
 // EdgesOf returns the edges of a subtask's vertex, according to the newest Assign of its region.
-func (m *Machine) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return nil, nil
 	}

@@ -29,13 +29,13 @@ const goldenRatio = 0x9e3779b97f4a7c15
 
 // keeperOf returns the node that keeps a standby copy of a subtask's files, or "". Unless noteHost has found one, it is chosen by
 // rendezvous hashing.
-func (m *Machine) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
+func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (keeper string) {
 	host := ref.Subtask.AckNodeId
 	if host == "" || !ref.Job.Spec.Checkpoint.GetIncremental() || FileBytes(handles) <= KeeperBytes {
 		return ""
 	}
 	best, subtask := uint64(0), xxhash.Sum64String(fmt.Sprint(ref.Job.Spec.Name, "/", ref.Vertex.OperatorUid, "/", ref.Subtask.Index))
-	for _, n := range m.nodes {
+	for _, n := range view.nodes {
 		if n.NodeId == host || !slices.Contains(n.StateBackends, RocksDBBackend) {
 			continue
 		}
@@ -66,8 +66,8 @@ func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
 }
 
 // Holders returns the nodes that are expected to have the files from which a subtask would start, with about how many bytes each has.
-func (m *Machine) Holders(subtask uint64) map[string]uint64 {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) Holders(subtask uint64) map[string]uint64 {
+	ref, ok := view.bySubtask[subtask]
 	if !ok || !sharesFiles(ref.Job) {
 		return nil
 	}
@@ -81,11 +81,11 @@ func (m *Machine) Holders(subtask uint64) map[string]uint64 {
 		handles := ackOf(c, was.Id).GetHandles()
 		bytes := FileBytes(handles) * uint64(end-start) / uint64(was.KeyGroupEnd-was.KeyGroupStart)
 		holders[was.AckNodeId] += bytes
-		if keeper := m.keeperOf(of, handles); keeper != "" {
+		if keeper := view.keeperOf(of, handles); keeper != "" {
 			holders[keeper] += bytes - bytes/10 // a keeper lacks the newest files
 		}
 	}
-	origin := m.byID[originOf(ref.Job)]
+	origin := view.byID[originOf(ref.Job)]
 	if origin == nil {
 		add(ref, completedCheckpoint(ref.Job))
 		return holders
@@ -109,9 +109,9 @@ type NamedFiles struct {
 }
 
 // NamedFiles lists all files of which a copy may be useful to a node.
-func (m *Machine) NamedFiles() (out []NamedFiles) {
-	for _, j := range m.jobs {
-		if !sharesFiles(j) || Ended(j.Status) && !m.stateNeeded(j) {
+func (view *View) NamedFiles() (out []NamedFiles) {
+	for _, j := range view.jobs {
+		if !sharesFiles(j) || Ended(j.Status) && !view.stateNeeded(j) {
 			continue
 		}
 		for _, c := range append(slices.Clip(j.History), j.Pending) {
@@ -121,7 +121,7 @@ func (m *Machine) NamedFiles() (out []NamedFiles) {
 			for _, a := range c.GetAcks() {
 				f := NamedFiles{Subtask: a.SubtaskId, DirectoryID: directoryID(j), Config: j.Spec.Checkpoint, Handles: a.Handles}
 				if c.Id == j.LatestCompleted && !Ended(j.Status) {
-					f.Keeper = m.keeperOf(m.bySubtask[a.SubtaskId], a.Handles)
+					f.Keeper = view.keeperOf(view.bySubtask[a.SubtaskId], a.Handles)
 				}
 				out = append(out, f)
 			}

@@ -22,11 +22,11 @@ func directoryID(j jobState) string { return cmp.Or(j.SharedDirectoryId, j.JobId
 func directoryURL(j jobState) string { return j.Spec.Checkpoint.GetDirectory() + "/" + directoryID(j) }
 
 // sharers returns all jobs that use the directory of j, including j, oldest first.
-func (m *Machine) sharers(j jobState) (out []jobState) {
+func (view *View) sharers(j jobState) (out []jobState) {
 	if j.SharedDirectoryId == "" {
 		return []jobState{j}
 	}
-	for _, x := range m.jobs {
+	for _, x := range view.jobs {
 		if x.SharedDirectoryId == j.SharedDirectoryId {
 			out = append(out, x)
 		}
@@ -63,8 +63,8 @@ func (m *Machine) joinDirectory(j, from jobState) {
 func retainsForUser(j jobState) bool { return keepsCheckpoints(j) && len(kept(j)) > 0 }
 
 // directoryInUse reports whether a job that has not ended uses the directory of j.
-func (m *Machine) directoryInUse(j jobState) bool {
-	return slices.ContainsFunc(m.sharers(j), func(x jobState) bool { return !Ended(x.Status) })
+func (view *View) directoryInUse(j jobState) bool {
+	return slices.ContainsFunc(view.sharers(j), func(x jobState) bool { return !Ended(x.Status) })
 }
 
 // subsumeSharers ends the retention of the other jobs in the directory of j, which has completed its first checkpoint.
@@ -114,21 +114,21 @@ func (m *Machine) settleSharer(j jobState) {
 }
 
 // neededInDirectory returns the files in the directory of j that any job needs.
-func (m *Machine) neededInDirectory(j jobState) map[string]bool {
+func (view *View) neededInDirectory(j jobState) map[string]bool {
 	needed := map[string]bool{}
-	for _, x := range m.sharers(j) {
+	for _, x := range view.sharers(j) {
 		neededFiles(x, needed)
 	}
 	return needed
 }
 
 // inheritedOutput adds the files of unpublished output that any job took over from the jobs of a shared directory.
-func (m *Machine) inheritedOutput(j jobState, needed map[string]bool) {
+func (view *View) inheritedOutput(j jobState, needed map[string]bool) {
 	if j.SharedDirectoryId == "" {
 		return
 	}
 	dir := directoryURL(j) + "/"
-	for _, x := range m.jobs {
+	for _, x := range view.jobs {
 		for _, s := range x.Sinks {
 			for _, f := range unitFiles(s.Units...) {
 				if name, ok := strings.CutPrefix(UnitURL(baseURL(x, s), f.Path), dir); ok {
@@ -140,8 +140,8 @@ func (m *Machine) inheritedOutput(j jobState, needed map[string]bool) {
 }
 
 // firstBase returns the shareable files of a job's restore point, if that is its base: it has no completed checkpoint of its own yet.
-func (m *Machine) firstBase(j jobState) (id uint64, handles []*holdfastv1.StateHandle) {
-	origin := m.byID[originOf(j)]
+func (view *View) firstBase(j jobState) (id uint64, handles []*holdfastv1.StateHandle) {
+	origin := view.byID[originOf(j)]
 	if origin == nil || directoryID(origin) != directoryID(j) {
 		return 0, nil
 	}

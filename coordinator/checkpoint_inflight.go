@@ -33,9 +33,9 @@ func InlineInFlight(packed []byte) *holdfastv1.StateHandle {
 
 // inFlightLimit returns how many bytes may be on their way to a subtask at its cut of the pending checkpoint; 0: it is aligned, so that a
 // savepoint, and what another version begins from, has state alone.
-func (m *Machine) inFlightLimit(ref SubtaskRef) int {
+func (view *View) inFlightLimit(ref SubtaskRef) int {
 	j, p := ref.Job, ref.Job.Pending
-	aligned := IsCut(p) && !m.goesOnInFlight(j) || !IsCut(p) && stops(p)
+	aligned := IsCut(p) && !view.goesOnInFlight(j) || !IsCut(p) && stops(p)
 	if aligned || p.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || atLeastOnce(j) || !CheckpointsEnabled(j) {
 		return 0
 	}
@@ -54,9 +54,9 @@ func (m *Machine) inFlightLimit(ref SubtaskRef) int {
 // goesOnInFlight reports whether what is on its way at the cut of a job can go on in the one that takes over: the same program reads it,
 // on the same edges. With event time it does not: all subtasks have come equally far at an aligned cut, so that none fires again what
 // another one has.
-func (m *Machine) goesOnInFlight(j jobState) bool {
-	next := m.CandidateOf(j)
-	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, m.ClusterVersion())) == 0
+func (view *View) goesOnInFlight(j jobState) bool {
+	next := view.CandidateOf(j)
+	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, view.ClusterVersion())) == 0
 }
 
 // InputFor finds the input of an operator that receives the in-flight records of an earlier version. That is the input from the same sender
@@ -172,14 +172,14 @@ func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 
 // StreamsOf returns how many streams a job needs. A candidate may need one more for each subtask after an edge of the running job, because the
 // records in flight at the take-over are not known yet.
-func (m *Machine) StreamsOf(jobID string) int {
-	j := m.byID[jobID]
+func (view *View) StreamsOf(jobID string) int {
+	j := view.byID[jobID]
 	if j == nil {
 		return 0
 	}
-	if old := m.byID[j.ReplacesJobId]; old != nil && IsWaitingCandidate(j) {
-		if spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, old.Vertices, m.ClusterVersion()), m.ClusterVersion()); spec != nil {
-			return CountSubtasks(&internalv1.Job{Vertices: BuildVertices(spec, m.ClusterVersion())})
+	if old := view.byID[j.ReplacesJobId]; old != nil && IsWaitingCandidate(j) {
+		if spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, old.Vertices, view.ClusterVersion()), view.ClusterVersion()); spec != nil {
+			return CountSubtasks(&internalv1.Job{Vertices: BuildVertices(spec, view.ClusterVersion())})
 		}
 	}
 	return CountSubtasks(j)

@@ -10,15 +10,15 @@ import (
 
 // Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are relative to
 // that directory. Any node may delete the result, however far behind its log is; the age only spares uploads that are about to fail.
-func (m *Machine) Orphans(jobID string, files []string) []string {
-	j := m.byID[jobID]
+func (view *View) Orphans(jobID string, files []string) []string {
+	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
 		return nil // what is kept is in the metadata, and not remembered here
 	}
-	spared := m.sparedFiles(j)
+	spared := view.sparedFiles(j)
 	var out []string
 	for _, f := range files {
-		if !spared(f) && m.settled(j, f) {
+		if !spared(f) && view.settled(j, f) {
 			out = append(out, f)
 		}
 	}
@@ -26,9 +26,9 @@ func (m *Machine) Orphans(jobID string, files []string) []string {
 }
 
 // sparedFiles returns a function that reports whether any job needs a file in the directory of j.
-func (m *Machine) sparedFiles(j jobState) func(file string) bool {
-	sharers, needed := m.sharers(j), m.neededInDirectory(j)
-	m.inheritedOutput(j, needed)
+func (view *View) sparedFiles(j jobState) func(file string) bool {
+	sharers, needed := view.sharers(j), view.neededInDirectory(j)
+	view.inheritedOutput(j, needed)
 	// The manifests of an earlier generation may name published output, which the log has forgotten.
 	through := uint64(0)
 	for _, x := range sharers {
@@ -49,19 +49,19 @@ func (m *Machine) sparedFiles(j jobState) func(file string) bool {
 }
 
 // settled reports whether no future ack, pack or manifest of j can name a file that none names now.
-func (m *Machine) settled(j jobState, file string) bool {
+func (view *View) settled(j jobState, file string) bool {
 	if !strings.HasPrefix(file, SharedDir) {
 		n, ok := checkpointOf(file)
 		return ok && decided(j, n) && !remembered(j, n).GetRetained()
 	}
 	token, checkpoint, subtask, ok := parseFile(file)
-	switch st := m.bySubtask[subtask].Subtask; {
+	switch st := view.bySubtask[subtask].Subtask; {
 	case !ok:
 		return false
 	case checkpoint != 0:
 		return decided(j, checkpoint) && !packMayCome(j, file)
 	case st == nil:
-		return j.SharedDirectoryId != "" && subtask < m.nextSubtaskID // of a forgotten generation
+		return j.SharedDirectoryId != "" && subtask < view.nextSubtaskID // of a forgotten generation
 	default:
 		return token < st.FencingToken || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 	}
@@ -69,12 +69,12 @@ func (m *Machine) settled(j jobState, file string) bool {
 
 // OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so the caller
 // reads the manifests and passes them in named. No file is still being written, whatever its name says.
-func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
-	j := m.byID[jobID]
-	if j == nil || !m.keepsDirectory(j) {
+func (view *View) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
+	j := view.byID[jobID]
+	if j == nil || !view.keepsDirectory(j) {
 		return nil
 	}
-	spared := m.sparedFiles(j)
+	spared := view.sparedFiles(j)
 	var out []string
 	for _, f := range files {
 		n, own := checkpointOf(f)
@@ -90,8 +90,8 @@ func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]
 
 // keepsDirectory reports whether a job has ended and keeps checkpoints, all with their
 // manifests, and nothing of it is still to be written or deleted.
-func (m *Machine) keepsDirectory(j jobState) bool {
-	return retainsForUser(j) && !outstanding(j) && !m.directoryInUse(j)
+func (view *View) keepsDirectory(j jobState) bool {
+	return retainsForUser(j) && !outstanding(j) && !view.directoryInUse(j)
 }
 
 // decided reports whether nothing is written for a checkpoint any more.
@@ -117,15 +117,15 @@ type JobDirectory struct {
 }
 
 // JobDirectories lists the directories of running jobs, and of ended jobs that keep checkpoints.
-func (m *Machine) JobDirectories() []JobDirectory {
+func (view *View) JobDirectories() []JobDirectory {
 	var out []JobDirectory
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		d := JobDirectory{JobID: j.JobId, DirectoryID: directoryID(j), Directory: j.Spec.Checkpoint.GetDirectory(), TimeoutMs: j.Spec.Checkpoint.GetTimeoutMs()}
 		switch {
 		case d.Directory == "":
 		case !Ended(j.Status):
 			out = append(out, d)
-		case m.keepsDirectory(j):
+		case view.keepsDirectory(j):
 			d.Kept = kept(j)
 			out = append(out, d)
 		}

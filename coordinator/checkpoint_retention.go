@@ -199,11 +199,11 @@ func (m *Machine) settleEnded(j jobState) {
 
 // directoryGoes reports whether the directory of a job that has ended is to be deleted, now
 // or once its output is published.
-func (m *Machine) directoryGoes(j jobState) bool {
+func (view *View) directoryGoes(j jobState) bool {
 	if j.SharedDirectoryId != "" {
-		return !retainsForUser(j) || m.directoryInUse(j)
+		return !retainsForUser(j) || view.directoryInUse(j)
 	}
-	return j.DeleteDirectory || (outputWaits(j) || m.stateNeeded(j)) && (!keepsCheckpoints(j) || len(kept(j)) == 0)
+	return j.DeleteDirectory || (outputWaits(j) || view.stateNeeded(j)) && (!keepsCheckpoints(j) || len(kept(j)) == 0)
 }
 
 // outstanding reports whether files of a job are still to be written or deleted, or output

@@ -84,7 +84,7 @@ func TestAgents_StreamsReturnThatLeftWithoutALeader(t *testing.T) {
 		report.LatelyInstanceIds = append(report.LatelyInstanceIds, s.InstanceId)
 	}
 	c.d.Observe(c.now, report)
-	c.d.Returns(c.now, c.M, "a1")
+	c.d.Returns(c.now, c.M.View, "a1")
 	c.passMoving(time.Minute)
 	if n := len(c.streams["a1"]); n != 3 {
 		t.Errorf("%d of 3 streams are back: %v", n, c.streams)
@@ -101,7 +101,7 @@ func TestAgents_OlderBuildsHoldNoVersionDown(t *testing.T) {
 	d := driver.New(cfg, start)
 	hear := func(now time.Time) { d.Observe(now, &internalv1.ReportStreamsRequest{NodeId: "old"}) }
 	raised := func(now time.Time) bool {
-		return d.RaiseVersion(now, l.M, []string{"v"}, []string{"old", "unknown"}) != nil
+		return d.RaiseVersion(now, l.M.View, []string{"v"}, []string{"old", "unknown"}) != nil
 	}
 	hear(start)
 	if raised(start) {

@@ -67,7 +67,7 @@ func TestDriver_GoesOnWithoutAProcess(t *testing.T) {
 	for second := range 20 {
 		now := time.Unix(int64(second), 0)
 		d.Observe(now, &internalv1.ReportStreamsRequest{NodeId: "node", Streams: []*internalv1.OperatorStream{{JobId: "job", SessionId: "a"}}})
-		if c := due(d, now, l.M, (*internalv1.Command).GetBeginCheckpoint); (c != nil) != (second >= 15) {
+		if c := due(d, now, l.M.View, (*internalv1.Command).GetBeginCheckpoint); (c != nil) != (second >= 15) {
 			t.Fatalf("after %d s without a process the driver proposes %v", second, c)
 		}
 	}

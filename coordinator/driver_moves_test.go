@@ -60,7 +60,7 @@ func (c *crowd) passMoving(d time.Duration) {
 			if c.silent[node] {
 				continue
 			}
-			moves := append(c.d.Returns(c.now, c.M, node), c.d.Moves(c.now, c.M, node)...)
+			moves := append(c.d.Returns(c.now, c.M.View, node), c.d.Moves(c.now, c.M.View, node)...)
 			for _, a := range c.d.Agents(node) {
 				i := slices.IndexFunc(c.streams[node], func(s *internalv1.OperatorStream) bool { return s.SessionId == a.SessionId })
 				c.streams[node][i].Agent = a.Agent
@@ -233,7 +233,7 @@ func BenchmarkDriver_StepOf500Jobs(b *testing.B) {
 	l.pass(time.Second)
 	b.ReportAllocs()
 	for b.Loop() {
-		if cmds := l.d.Step(l.now, l.M); len(cmds) > 0 {
+		if cmds := l.d.Step(l.now, l.M.View); len(cmds) > 0 {
 			b.Fatalf("%d commands are due", len(cmds))
 		}
 	}

@@ -119,7 +119,7 @@ func TestLongRestore_CompletesAcrossLeaders(t *testing.T) {
 		t.Fatalf("the restore was disturbed: token %d, want %d; %d checkpoints were begun", l.subtask(1).FencingToken, token, j.Counts.Triggered)
 	}
 	d := l.M.Describe("job")
-	l.d.DescribeFlow(l.now, l.M, d)
+	l.d.DescribeFlow(l.now, l.M.View, d)
 	if got := d.Subtasks[0].Transfer.GetBytes(); got != l.steps || d.Subtasks[1].Transfer != nil {
 		t.Errorf("the description has %v and %v, want %d bytes and nothing", d.Subtasks[0].Transfer, d.Subtasks[1].Transfer, l.steps)
 	}
@@ -176,7 +176,7 @@ func TestDriver_DescribesTheFlowOfTheRunningAttempts(t *testing.T) {
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	says := func() (out []float64) {
 		d := l.M.Describe("job")
-		l.d.DescribeFlow(l.now, l.M, d)
+		l.d.DescribeFlow(l.now, l.M.View, d)
 		for _, s := range d.Subtasks {
 			out = append(out, s.GetFlow().GetRecordsInPerSecond())
 		}

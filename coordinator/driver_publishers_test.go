@@ -18,7 +18,7 @@ func TestDriver_AssignsPublishers(t *testing.T) {
 		d.Observe(now, &internalv1.ReportStreamsRequest{NodeId: node, Incarnation: incarnation})
 	}
 	targets := func() (out []*internalv1.PublisherTarget) {
-		for _, c := range due(d, now, l.M, (*internalv1.Command).GetAssignPublishers) {
+		for _, c := range due(d, now, l.M.View, (*internalv1.Command).GetAssignPublishers) {
 			out = append(out, c.GetAssignPublishers().Targets...)
 		}
 		return out
@@ -36,7 +36,7 @@ func TestDriver_AssignsPublishers(t *testing.T) {
 	if got := targets(); len(got) != 1 || got[0].NodeId != "node" || got[0].Incarnation != "newer" {
 		t.Fatalf("the targets are %v, want the host of the subtask", got)
 	}
-	l.Must(due(d, now, l.M, (*internalv1.Command).GetAssignPublishers)[0])
+	l.Must(due(d, now, l.M.View, (*internalv1.Command).GetAssignPublishers)[0])
 	now = now.Add(driver.DefaultConfig().SessionTimeout)
 	report("other", "inc2")
 	if got := targets(); len(got) != 1 || got[0].NodeId != "other" {
@@ -47,7 +47,7 @@ func TestDriver_AssignsPublishers(t *testing.T) {
 	if got := targets(); len(got) != 1 {
 		t.Fatalf("the output of a job that has ended is left: %v", got)
 	}
-	p := l.Must(due(d, now, l.M, (*internalv1.Command).GetAssignPublishers)[0]).FencingToken
+	p := l.Must(due(d, now, l.M.View, (*internalv1.Command).GetAssignPublishers)[0]).FencingToken
 	l.Must(coordinator.SinkPublished("job", "job/sink/0", p, 1))
 	if got := targets(); len(got) != 0 || len(l.M.Publications("other", "inc2")) != 0 {
 		t.Fatalf("a job that has ended, all published, has publishers: %v", got)
@@ -63,21 +63,21 @@ func TestDriver_CheckpointsByOutput(t *testing.T) {
 		d.Observe(now, &internalv1.ReportStreamsRequest{NodeId: "node", Incarnation: "inc", FullOutputJobIds: full})
 	}
 	report("other")
-	if c := due(d, now, l.M, (*internalv1.Command).GetBeginCheckpoint); c != nil {
+	if c := due(d, now, l.M.View, (*internalv1.Command).GetBeginCheckpoint); c != nil {
 		t.Fatalf("nobody asks, and %v begins", c)
 	}
 	report("job")
-	if c := due(d, now, l.M, (*internalv1.Command).GetBeginCheckpoint); c == nil {
+	if c := due(d, now, l.M.View, (*internalv1.Command).GetBeginCheckpoint); c == nil {
 		t.Fatal("a host asks for a checkpoint and gets none")
 	}
 	for i := range uint64(coordinator.MaxUnits) {
 		l.Put(tok, i+1, coordinator.InlineOutput("sink", 1, "a"))
 	}
-	if c := due(d, now, l.M, (*internalv1.Command).GetBeginCheckpoint); c != nil {
+	if c := due(d, now, l.M.View, (*internalv1.Command).GetBeginCheckpoint); c != nil {
 		t.Fatalf("with %d units that wait for Kafka, %v begins", coordinator.MaxUnits, c)
 	}
 	j.Sinks[0].Units = j.Sinks[0].Units[1:]
-	if c := due(d, now, l.M, (*internalv1.Command).GetBeginCheckpoint); c == nil {
+	if c := due(d, now, l.M.View, (*internalv1.Command).GetBeginCheckpoint); c == nil {
 		t.Fatal("with fewer none begins")
 	}
 }

@@ -28,7 +28,7 @@ func TestDriver_AssignsRegionsWhole(t *testing.T) {
 	l.Must(coordinator.Splits("job", 100, 100))
 	says := func(want string) {
 		t.Helper()
-		if got := l.d.Missing(l.now, l.M, "job"); got != want {
+		if got := l.d.Missing(l.now, l.M.View, "job"); got != want {
 			t.Errorf("got  %q\nwant %q", got, want)
 		}
 	}

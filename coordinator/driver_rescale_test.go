@@ -25,7 +25,7 @@ func TestDriver_RescalesWithTheProcessesThatAreThere(t *testing.T) {
 	}
 	l.pass(time.Second)
 	to := []*holdfastv1.ParallelismOverride{coordinator.CounterAt(5, 2)}
-	if missing, all := l.d.ShortOf(l.now, l.M, "one", to); missing != 3 || all != 7 {
+	if missing, all := l.d.ShortOf(l.now, l.M.View, "one", to); missing != 3 || all != 7 {
 		t.Errorf("%d of %d slots are missing", missing, all)
 	}
 	l.Must(coordinator.RescaleJob("one", "two", to...))

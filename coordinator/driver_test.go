@@ -52,7 +52,7 @@ func (l *leader) pass(d time.Duration) {
 			}
 		}
 		for i := 0; ; i++ {
-			cmds := l.d.Step(l.now, l.M)
+			cmds := l.d.Step(l.now, l.M.View)
 			if len(cmds) == 0 {
 				break
 			}
@@ -70,8 +70,8 @@ func (l *leader) pass(d time.Duration) {
 }
 
 // due returns the commands of one kind that the driver proposes.
-func due[T any](d *driver.Driver, now time.Time, m *coordinator.Machine, kind func(*internalv1.Command) *T) (out []*internalv1.Command) {
-	for _, c := range d.Step(now, m) {
+func due[T any](d *driver.Driver, now time.Time, view *coordinator.View, kind func(*internalv1.Command) *T) (out []*internalv1.Command) {
+	for _, c := range d.Step(now, view) {
 		if kind(c) != nil {
 			out = append(out, c)
 		}

@@ -21,8 +21,8 @@ func EventTime(s *holdfastv1.JobSpec) bool {
 }
 
 // WatermarksOf returns the watermark strategy of the source in a subtask's chain, or nil if there is no source or no event time.
-func (m *Machine) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return nil
 	}
@@ -54,14 +54,14 @@ type RestoredTime struct {
 }
 
 // RestoredTimeOf returns the restored time of a subtask's current attempt.
-func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
+func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out := RestoredTime{Watermark: math.MinInt64, DataTime: math.MinInt64, PassedWatermark: math.MinInt64, PassedDataTime: math.MinInt64}
-	ref, ok := m.bySubtask[subtask]
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return out
 	}
 	j, v, st := ref.Job, ref.Vertex, ref.Subtask
-	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), m.Has(feature.DataTime)
+	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), view.Has(feature.DataTime)
 	out.Lists, out.ListingInterval = sourceOf(j, v).GetConnector() == FilesystemConnector, listingInterval(sourceOf(j, v))
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
 	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, HasOwnTimers)
@@ -263,8 +263,8 @@ func forgetTime(c *holdfastv1.Checkpoint) {
 
 // FollowsSinks reports whether a source of a job takes its event time from one of the job's sinks. Acknowledgements then carry the watermark
 // that was passed on.
-func (m *Machine) FollowsSinks(jobID string) bool {
-	return slices.ContainsFunc(m.byID[jobID].GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks.GetFollowsSink() != "" })
+func (view *View) FollowsSinks(jobID string) bool {
+	return slices.ContainsFunc(view.byID[jobID].GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks.GetFollowsSink() != "" })
 }
 
 // SinkTime is the event time up to which one subtask of a sink has written.
@@ -278,8 +278,8 @@ type SinkTime struct {
 
 // WrittenTimes returns, for each subtask of a sink, the watermark that it had passed on at the newest completed checkpoint whose output is
 // published. Later output is not older, unless it is late. The result is nil if there is no such checkpoint.
-func (m *Machine) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
-	j := m.byID[jobID]
+func (view *View) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil
 	}

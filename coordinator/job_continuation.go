@@ -16,7 +16,7 @@ import (
 
 // restoreOfJob returns what a job begins from that continues j: from a completed checkpoint, 0 being the newest. Where there is
 // none it is what j itself began from, else empty state and the starting offsets that are recorded.
-func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
+func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
 	c := completedCheckpoint(j)
 	if checkpoint != 0 {
 		c = remembered(j, checkpoint)
@@ -42,9 +42,9 @@ func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	}
 	r.Positions, r.Readings = continuedPositions(j, c), readingsAt(j, c)
 	if c != nil {
-		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c, m.ClusterVersion()), totalsAt(j, c), closedWindows(j, c)
+		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c, view.ClusterVersion()), totalsAt(j, c), closedWindows(j, c)
 	}
-	if m.Has(feature.Withdrawals) {
+	if view.Has(feature.Withdrawals) {
 		NoteUnstamped(r, j.Spec.Operators...)
 	}
 	return r, nil
@@ -52,23 +52,23 @@ func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 
 // ToContinue returns what a job must be compatible with to continue an ended one: that job's checkpoint (0 means the newest) or, if it has
 // none, its specification; and the checkpoint that the ended job itself started from.
-func (m *Machine) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *holdfastv1.Error) {
-	j := m.byID[jobID]
+func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *holdfastv1.Error) {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(jobID))
 	}
 	if Ended(j.Status) && !j.StateKept {
 		return nil, stateDropped(j)
 	}
-	r, e := m.restoreOfJob(j, checkpoint)
+	r, e := view.restoreOfJob(j, checkpoint)
 	if e != nil {
 		return nil, e
 	}
-	if s, ok := m.SnapshotOf(jobID, r.CheckpointId); ok && r.From.Job == jobID {
+	if s, ok := view.SnapshotOf(jobID, r.CheckpointId); ok && r.From.Job == jobID {
 		return []*Snapshot{s}, nil
 	}
 	out := []*Snapshot{snapshotOf(j, &holdfastv1.Checkpoint{})}
-	if s, ok := m.SnapshotOf(r.From.Job, r.CheckpointId); ok {
+	if s, ok := view.SnapshotOf(r.From.Job, r.CheckpointId); ok {
 		out = append(out, s)
 	}
 	return out, nil
@@ -167,8 +167,8 @@ func beginsFromRestore(j jobState) (yes bool) {
 }
 
 // StartsEmpty reports whether a job that was just submitted starts without state and positions.
-func (m *Machine) StartsEmpty(jobID string) bool {
-	j := m.byID[jobID]
+func (view *View) StartsEmpty(jobID string) bool {
+	j := view.byID[jobID]
 	return j != nil && (j.Fresh || !j.Candidate && j.Restore == nil)
 }
 
@@ -186,11 +186,11 @@ func originOf(j jobState) string {
 }
 
 // stateNeeded reports whether the checkpoints of a job that has ended are still there for others.
-func (m *Machine) stateNeeded(j jobState) bool {
-	if next := m.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) {
+func (view *View) stateNeeded(j jobState) bool {
+	if next := view.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) {
 		return true // that can go back to where it began
 	}
-	return j.StateKept || slices.ContainsFunc(m.jobs, func(h jobState) bool { return originOf(h) == j.JobId })
+	return j.StateKept || slices.ContainsFunc(view.jobs, func(h jobState) bool { return originOf(h) == j.JobId })
 }
 
 // settleOrigin lets go of what a job began from, once nobody needs it.

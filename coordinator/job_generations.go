@@ -25,8 +25,8 @@ func GenerationOf(j jobState) uint32 { return max(j.GetGeneration(), 1) }
 func IsWaitingCandidate(j jobState) bool { return j.Candidate && !Ended(j.Status) }
 
 // CandidateOf finds the candidate that is to take over from a job, nil if there is none.
-func (m *Machine) CandidateOf(j jobState) jobState {
-	for _, x := range m.jobs {
+func (view *View) CandidateOf(j jobState) jobState {
+	for _, x := range view.jobs {
 		if x.ReplacesJobId == j.JobId && IsWaitingCandidate(x) {
 			return x
 		}
@@ -35,14 +35,14 @@ func (m *Machine) CandidateOf(j jobState) jobState {
 }
 
 // generationsOf lists the jobs of a name that are generations of its newest one, oldest first.
-func (m *Machine) generationsOf(cur jobState) (out []jobState) {
+func (view *View) generationsOf(cur jobState) (out []jobState) {
 	related := map[string]bool{cur.JobId: true}
-	for i := len(m.jobs) - 1; i >= 0; i-- { // who replaces another one is made after it
-		if j := m.jobs[i]; related[j.JobId] && j.ReplacesJobId != "" {
+	for i := len(view.jobs) - 1; i >= 0; i-- { // who replaces another one is made after it
+		if j := view.jobs[i]; related[j.JobId] && j.ReplacesJobId != "" {
 			related[j.ReplacesJobId] = true
 		}
 	}
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		if related[j.JobId] || j.Candidate && related[j.ReplacesJobId] {
 			out = append(out, j)
 		}
@@ -106,11 +106,11 @@ func (m *Machine) follow(j, last jobState) {
 
 // stoodBy reports whether a submission is of a process of an earlier version of a job that a person has ended: that one, too, must
 // not bring it back.
-func (m *Machine) stoodBy(c *internalv1.SubmitJob, last jobState) bool {
+func (view *View) stoodBy(c *internalv1.SubmitJob, last jobState) bool {
 	if last == nil || last.Status != holdfastv1.JobStatus_JOB_STATUS_CANCELED && !stops(completedCheckpoint(last)) {
 		return false
 	}
-	return slices.ContainsFunc(m.generationsOf(last), func(x jobState) bool { return x != last && x.SubmissionId == c.SubmissionId })
+	return slices.ContainsFunc(view.generationsOf(last), func(x jobState) bool { return x != last && x.SubmissionId == c.SubmissionId })
 }
 
 func locked(j jobState, why string) *holdfastv1.Error {

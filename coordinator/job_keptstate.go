@@ -114,12 +114,12 @@ func (m *Machine) worthOfState(j jobState) int {
 
 // KeepsUntilNextRun reports whether the state of an ended job stays until the next run of its program, which may be a day later. That holds
 // for a bounded job that finished or failed.
-func (m *Machine) KeepsUntilNextRun(j jobState) bool {
+func (view *View) KeepsUntilNextRun(j jobState) bool {
 	if ranOut(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && hasEnd(j) {
 		return true
 	}
-	from := m.byID[originOf(j)] // it failed before it had anything of its own
-	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && m.KeepsUntilNextRun(from)
+	from := view.byID[originOf(j)] // it failed before it had anything of its own
+	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && view.KeepsUntilNextRun(from)
 }
 
 // hasEnd reports whether the sources of a job come to an end by themselves.
@@ -172,8 +172,8 @@ func (m *Machine) dropEarlierRuns(newest jobState) {
 }
 
 // KeptState returns when a job ended, and whether its state is still available to other jobs.
-func (m *Machine) KeptState(jobID string) (endedMs int64, kept bool) {
-	j := m.byID[jobID]
+func (view *View) KeptState(jobID string) (endedMs int64, kept bool) {
+	j := view.byID[jobID]
 	return j.GetEndedMs(), j.GetStateKept()
 }
 

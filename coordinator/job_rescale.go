@@ -281,6 +281,6 @@ func scaling(j, cur jobState) string {
 }
 
 // OwnParallelism lists the operators of a job whose parallelism the program sets by itself.
-func (m *Machine) OwnParallelism(jobID string) []string {
-	return slices.Clone(m.byID[jobID].GetOwnParallelism())
+func (view *View) OwnParallelism(jobID string) []string {
+	return slices.Clone(view.byID[jobID].GetOwnParallelism())
 }

@@ -46,12 +46,12 @@ func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 // SnapshotNeeded returns the reason why a snapshot in a directory may not be deleted, or nil. A checkpoint is needed while the job that wrote
 // it (owner) runs. Any snapshot is needed while a job restored from it owns it, has no checkpoint of its own yet, or has yet to publish its
 // output.
-func (m *Machine) SnapshotNeeded(path, owner string) *holdfastv1.Error {
-	for _, j := range m.jobs {
+func (view *View) SnapshotNeeded(path, owner string) *holdfastv1.Error {
+	for _, j := range view.jobs {
 		why := ""
 		restored := j.Restore.GetFrom().GetPath() == path
 		switch {
-		case owner != "" && j.JobId == owner && (!Ended(j.Status) || m.directoryGoes(j)):
+		case owner != "" && j.JobId == owner && (!Ended(j.Status) || view.directoryGoes(j)):
 			why = "is a checkpoint of"
 		case restored && claims(j) && (!Ended(j.Status) || j.DeleteRestored):
 			why = "was claimed by"
@@ -63,7 +63,7 @@ func (m *Machine) SnapshotNeeded(path, owner string) *holdfastv1.Error {
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 			fmt.Sprintf("the snapshot %s %s job %q (%s), which is %s; end that job first (`holdfast stop` keeps its state)", Quote(path), why, j.Spec.Name, j.JobId, statusName(j.Status)), "job_id", j.JobId)
 	}
-	if j := m.unpublishedIn(path, owner); j != nil {
+	if j := view.unpublishedIn(path, owner); j != nil {
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 			fmt.Sprintf("the snapshot %s has output that job %q (%s) has yet to publish; wait for it (`holdfast describe` shows it)", Quote(path), j.Spec.Name, j.JobId), "job_id", j.JobId)
 	}

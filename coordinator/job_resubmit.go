@@ -16,16 +16,16 @@ import (
 
 // judgeEnded refuses a submission under the name of a job that has ended, nil if there may be another one. j is nil where
 // only the name is left.
-func (m *Machine) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j jobState) *internalv1.CommandResult {
+func (view *View) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j jobState) *internalv1.CommandResult {
 	if c.StandsBy { // or what waits for the end of a job would bring it back
 		return &internalv1.CommandResult{JobId: n.JobId, Joined: true}
 	}
-	if c.SubmissionId != "" && c.SubmissionId != n.SubmissionId && !m.stoodBy(c, j) || c.Restore.GetFrom().GetJob() != "" {
+	if c.SubmissionId != "" && c.SubmissionId != n.SubmissionId && !view.stoodBy(c, j) || c.Restore.GetFrom().GetJob() != "" {
 		return nil
 	}
 	name, status := Quote(n.Name), statusName(n.Status)
 	why := fmt.Sprintf("the job %s has ended (%s); submit it again with `holdfast run`", name, status)
-	if m.Has(feature.KeptState) {
+	if view.Has(feature.KeptState) {
 		byPerson := n.Status == holdfastv1.JobStatus_JOB_STATUS_CANCELED || j != nil && stops(completedCheckpoint(j)) && !isNewer(c, j)
 		sameRun := c.SubmissionId != ""
 		switch {
@@ -73,8 +73,8 @@ func endedName(j jobState) *internalv1.EndedName {
 }
 
 // lastOf returns the newest job of a name, if it has ended and is remembered.
-func (m *Machine) lastOf(name string) jobState {
-	if j := m.byName[name]; j != nil && Ended(j.Status) {
+func (view *View) lastOf(name string) jobState {
+	if j := view.byName[name]; j != nil && Ended(j.Status) {
 		return j
 	}
 	return nil
@@ -82,17 +82,17 @@ func (m *Machine) lastOf(name string) jobState {
 
 // continuesLast reports whether a submission that does not say what its job begins from continues the last one of the name. A
 // savepoint that is named since the first of them says nothing: it is still in the program's environment.
-func (m *Machine) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
+func (view *View) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
 	named := path != "" && (c.SubmissionId != "" || path != last.GetNamedSavepoint()) || c.Restore.GetFrom().GetJob() != ""
-	return m.Has(feature.KeptState) && last.GetStateKept() && !c.Fresh && !named
+	return view.Has(feature.KeptState) && last.GetStateKept() && !c.Fresh && !named
 }
 
 // WouldContinue names the ended job whose state a submission would continue, and must therefore be compatible with. It returns "" if there is
 // none.
-func (m *Machine) WouldContinue(c *internalv1.SubmitJob) string {
-	last := m.lastOf(c.Spec.GetName())
-	if last == nil || !m.continuesLast(c, last) || m.judgeEnded(c, endedName(last), last) != nil {
+func (view *View) WouldContinue(c *internalv1.SubmitJob) string {
+	last := view.lastOf(c.Spec.GetName())
+	if last == nil || !view.continuesLast(c, last) || view.judgeEnded(c, endedName(last), last) != nil {
 		return ""
 	}
 	return last.JobId
@@ -107,7 +107,7 @@ func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpe
 }
 
 // WithoutGroups reports whether the sources of a job must ignore the offsets of their consumer group when they start.
-func (m *Machine) WithoutGroups(jobID string) bool { return m.byID[jobID].GetWithoutGroups() }
+func (view *View) WithoutGroups(jobID string) bool { return view.byID[jobID].GetWithoutGroups() }
 
 func hasAnyState(s *holdfastv1.JobSpec) bool {
 	for _, o := range s.Operators {
@@ -119,13 +119,13 @@ func hasAnyState(s *holdfastv1.JobSpec) bool {
 }
 
 // BeginningOf describes the state and positions that a job starts with, for the log of its program. It returns "" if there is nothing to say.
-func (m *Machine) BeginningOf(jobID string) string {
-	j := m.byID[jobID]
-	from := m.byID[j.GetRestore().GetJobId()]
+func (view *View) BeginningOf(jobID string) string {
+	j := view.byID[jobID]
+	from := view.byID[j.GetRestore().GetJobId()]
 	switch {
 	case j == nil:
 	case IsWaitingCandidate(j) && j.Rescales:
-		return scaling(j, m.byID[j.ReplacesJobId])
+		return scaling(j, view.byID[j.ReplacesJobId])
 	case from != nil && j.Restore.From.GetJob() != "" && j.Restore.CheckpointId != 0:
 		return fmt.Sprintf("it continues job %s, which is %s, with the state and the positions of checkpoint %d", from.JobId, statusName(from.Status), j.Restore.CheckpointId)
 	case from != nil && j.Restore.From.GetJob() != "":

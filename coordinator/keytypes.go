@@ -79,8 +79,8 @@ func (m *Machine) continueKeyTypes(j, from jobState) {
 }
 
 // KeyTypesOf returns the key types of the state of a job's operators, as far as they are known.
-func (m *Machine) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
-	j := m.byID[jobID]
+func (view *View) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (m *Machine) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
 
 // keyTypesOf returns the types of the keys by which the current attempt of a subtask has state. Without checkpoints nothing is known
 // but what the job began with.
-func (m *Machine) keyTypesOf(ref SubtaskRef) (out []*holdfastv1.KeyType) {
+func (view *View) keyTypesOf(ref SubtaskRef) (out []*holdfastv1.KeyType) {
 	j, st := ref.Job, ref.Subtask
 	from := j.Restore.GetKeyTypes()
 	if CheckpointsEnabled(j) && !fromRestore(j, st) {

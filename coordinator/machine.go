@@ -81,29 +81,12 @@ type SubtaskRef struct {
 	Subtask subtaskState
 }
 
-// Machine is the replicated half of the coordinator.
+// Machine is the replicated half of the coordinator. It has the transitions, which change the state in its View.
 //
 // It is not safe for concurrent use: the caller guards it with a lock that
 // Apply holds exclusively and reads share.
 type Machine struct {
-	keyed KeyedState
-
-	nextSubtaskID uint64
-	// clusterVersion is the committed one, 0 before the first.
-	clusterVersion uint32
-	jobs           []jobState // in the order of their creation
-	nodes          []*internalv1.Node
-	requests       []*internalv1.Request // oldest first
-	endedNames     endedNames            // from cluster version 3 on
-	rules          *holdfastv1.Rules     // from cluster version 7 on; replaced, never changed
-	quotas         []*holdfastv1.Quota   // from cluster version 8 on, by subject; replaced, never changed
-
-	// Indexes over the above, rebuilt by Restore.
-	byID      map[string]jobState
-	byName    map[string]jobState // the newest of each name that is no candidate
-	bySubtask map[uint64]SubtaskRef
-	bySession map[string]uint64
-	byRequest map[string]*internalv1.Request
+	*View
 
 	// handsOver are jobs that ended, or came to their cut, with the entry that is being applied: a candidate may follow, or
 	// the job continues from the cut. Empty between entries.
@@ -120,7 +103,7 @@ type Machine struct {
 
 // NewMachine returns an empty machine over keyed.
 func NewMachine(keyed KeyedState) *Machine {
-	m := &Machine{keyed: keyed, nextSubtaskID: 1, metrics: NewMetrics()}
+	m := &Machine{View: &View{keyed: keyed, nextSubtaskID: 1}, metrics: NewMetrics()}
 	m.reindex()
 	return m
 }

@@ -14,26 +14,26 @@ import (
 
 // Records returns the whole state as records that no later Apply changes, in
 // an order that depends on the log alone.
-func (m *Machine) Records() []*internalv1.Record {
-	out := make([]*internalv1.Record, 0, 1+len(m.jobs)+len(m.nodes)+len(m.requests)+len(m.endedNames.oldestFirst))
-	meta := &internalv1.Meta{NextSubtaskId: m.nextSubtaskID, ClusterVersion: m.clusterVersion, Rules: m.rules, Quotas: m.quotas}
+func (view *View) Records() []*internalv1.Record {
+	out := make([]*internalv1.Record, 0, 1+len(view.jobs)+len(view.nodes)+len(view.requests)+len(view.endedNames.oldestFirst))
+	meta := &internalv1.Meta{NextSubtaskId: view.nextSubtaskID, ClusterVersion: view.clusterVersion, Rules: view.rules, Quotas: view.quotas}
 	out = append(out, &internalv1.Record{Record: &internalv1.Record_Meta{Meta: meta}})
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		r := jobRecord(j)
-		if !m.Has(feature.VertexIDs) {
+		if !view.Has(feature.VertexIDs) {
 			for _, v := range r.Vertices {
 				v.Id = 0
 			}
 		}
 		out = append(out, &internalv1.Record{Record: &internalv1.Record_Job{Job: r}})
 	}
-	for _, n := range m.nodes {
+	for _, n := range view.nodes {
 		out = append(out, &internalv1.Record{Record: &internalv1.Record_Node{Node: proto.CloneOf(n)}})
 	}
-	for _, r := range m.requests {
+	for _, r := range view.requests {
 		out = append(out, &internalv1.Record{Record: &internalv1.Record_Request{Request: proto.CloneOf(r)}})
 	}
-	for _, n := range m.endedNames.oldestFirst {
+	for _, n := range view.endedNames.oldestFirst {
 		out = append(out, &internalv1.Record{Record: &internalv1.Record_EndedName{EndedName: n}})
 	}
 	return out
@@ -118,8 +118,8 @@ func (m *Machine) unindex(j jobState) {
 }
 
 // SortedNodes returns the registered nodes by id.
-func (m *Machine) SortedNodes() []*internalv1.Node {
-	return slices.SortedFunc(slices.Values(m.nodes), func(a, b *internalv1.Node) int { return strings.Compare(a.NodeId, b.NodeId) })
+func (view *View) SortedNodes() []*internalv1.Node {
+	return slices.SortedFunc(slices.Values(view.nodes), func(a, b *internalv1.Node) int { return strings.Compare(a.NodeId, b.NodeId) })
 }
 
 // unitsOf finds the units of a job. They are as large as handles, and change as little.

@@ -118,8 +118,8 @@ type TopicDeletion struct {
 }
 
 // TopicDeletions lists what is to be deleted, by job.
-func (m *Machine) TopicDeletions() (out []TopicDeletion) {
-	for _, j := range m.jobs {
+func (view *View) TopicDeletions() (out []TopicDeletion) {
+	for _, j := range view.jobs {
 		if !j.DeleteTopics {
 			continue // nearly all of them, twenty times a second
 		}

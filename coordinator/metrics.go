@@ -176,13 +176,13 @@ func DescribeState(ch chan<- *prometheus.Desc) {
 
 // StateMetrics reads metrics from the state. Series with a job's name are there
 // while it has not ended.
-func (m *Machine) StateMetrics() []prometheus.Metric {
+func (view *View) StateMetrics() []prometheus.Metric {
 	var out []prometheus.Metric
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		out = append(out, prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...))
 	}
 	jobs, subtasks := map[holdfastv1.JobStatus]int{}, map[holdfastv1.SubtaskStatus]int{}
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		jobs[j.Status]++
 		if Ended(j.Status) {
 			continue
@@ -196,13 +196,13 @@ func (m *Machine) StateMetrics() []prometheus.Metric {
 	for _, s := range values(holdfastv1.SubtaskStatus(0).Descriptor()) {
 		gauge(subtasksDesc, float64(subtasks[holdfastv1.SubtaskStatus(s.number)]), strings.TrimPrefix(s.name, "SUBTASK_STATUS_"))
 	}
-	out = append(out, m.sinkMetrics()...)
-	gauge(recordsDesc, float64(len(m.jobs)), "job")
-	gauge(recordsDesc, float64(len(m.nodes)), "node")
-	gauge(recordsDesc, float64(len(m.requests)), "request")
-	gauge(recordsDesc, float64(len(m.endedNames.oldestFirst)), "ended_name")
-	gauge(recordBytesDesc, float64(m.recordBytes()))
-	gauge(versionDesc, float64(m.ClusterVersion()))
+	out = append(out, view.sinkMetrics()...)
+	gauge(recordsDesc, float64(len(view.jobs)), "job")
+	gauge(recordsDesc, float64(len(view.nodes)), "node")
+	gauge(recordsDesc, float64(len(view.requests)), "request")
+	gauge(recordsDesc, float64(len(view.endedNames.oldestFirst)), "ended_name")
+	gauge(recordBytesDesc, float64(view.recordBytes()))
+	gauge(versionDesc, float64(view.ClusterVersion()))
 	return out
 }
 
@@ -254,18 +254,18 @@ func values(d protoreflect.EnumDescriptor) []enumValue {
 	return out
 }
 
-func (m *Machine) recordBytes() int {
+func (view *View) recordBytes() int {
 	n := 0
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		n += proto.Size(j)
 	}
-	for _, x := range m.nodes {
+	for _, x := range view.nodes {
 		n += proto.Size(x)
 	}
-	for _, r := range m.requests {
+	for _, r := range view.requests {
 		n += proto.Size(r)
 	}
-	for _, e := range m.endedNames.oldestFirst {
+	for _, e := range view.endedNames.oldestFirst {
 		n += proto.Size(e)
 	}
 	return n
@@ -282,12 +282,12 @@ type StateRef struct {
 }
 
 // JobName returns the name of a job, empty if it is not known.
-func (m *Machine) JobName(id string) string { return m.byID[id].GetSpec().GetName() }
+func (view *View) JobName(id string) string { return view.byID[id].GetSpec().GetName() }
 
 // States lists the named states of the memory backend, of jobs that have not ended.
-func (m *Machine) States() []StateRef {
+func (view *View) States() []StateRef {
 	var out []StateRef
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		if Ended(j.Status) || OnHost(j) {
 			continue
 		}
@@ -306,11 +306,11 @@ func (m *Machine) States() []StateRef {
 
 // sinkMetrics tells what waits for Kafka, by the names of jobs: one that has ended and
 // one that runs may have the same.
-func (m *Machine) sinkMetrics() (out []prometheus.Metric) {
+func (view *View) sinkMetrics() (out []prometheus.Metric) {
 	type waiting struct{ units, bytes, problems uint64 }
 	var names []string
 	by := map[string]*waiting{}
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		if len(j.Sinks) == 0 || Ended(j.Status) && !outputWaits(j) {
 			continue
 		}

@@ -59,11 +59,11 @@ func finishedThere(was *internalv1.Node) *holdfastv1.Error {
 }
 
 // NodeOf returns what a member registered, nil if it has not.
-func (m *Machine) NodeOf(id string) *internalv1.Node { return proto.CloneOf(m.NodeRecord(id)) }
+func (view *View) NodeOf(id string) *internalv1.Node { return proto.CloneOf(view.NodeRecord(id)) }
 
 // NodeRecord returns the machine's own record of a node, or nil.
-func (m *Machine) NodeRecord(id string) *internalv1.Node {
-	for _, n := range m.nodes {
+func (view *View) NodeRecord(id string) *internalv1.Node {
+	for _, n := range view.nodes {
 		if n.NodeId == id {
 			return n
 		}
@@ -72,8 +72,8 @@ func (m *Machine) NodeRecord(id string) *internalv1.Node {
 }
 
 // NodeName returns the name that a member registered, "" if it has not.
-func (m *Machine) NodeName(id string) string {
-	for _, n := range m.nodes {
+func (view *View) NodeName(id string) string {
+	for _, n := range view.nodes {
 		if n.NodeId == id {
 			return n.Name
 		}
@@ -83,9 +83,9 @@ func (m *Machine) NodeName(id string) string {
 
 // ClientAddresses returns the client addresses of the registered nodes. It omits agents, which serve their own machine and often cannot be
 // reached from others.
-func (m *Machine) ClientAddresses() []string {
+func (view *View) ClientAddresses() []string {
 	var out []string
-	for _, n := range m.SortedNodes() {
+	for _, n := range view.SortedNodes() {
 		if !n.Agent {
 			out = append(out, n.ClientAddress)
 		}
@@ -195,8 +195,8 @@ func (m *Machine) Refound(index uint64) {
 }
 
 // SubtasksOf returns the ids of a job's subtasks, none of an ended job.
-func (m *Machine) SubtasksOf(jobID string) []uint64 {
-	j := m.byID[jobID]
+func (view *View) SubtasksOf(jobID string) []uint64 {
+	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) {
 		return nil
 	}
@@ -206,9 +206,9 @@ func (m *Machine) SubtasksOf(jobID string) []uint64 {
 }
 
 // Nodes returns the ids of the nodes that have a record.
-func (m *Machine) Nodes() []string {
+func (view *View) Nodes() []string {
 	var ids []string
-	for _, n := range m.nodes {
+	for _, n := range view.nodes {
 		ids = append(ids, n.NodeId)
 	}
 	return ids

@@ -111,14 +111,14 @@ func (m *Machine) grantWhatIsInUse() {
 }
 
 // Quotas lists the quotas that administrators have set, and the defaults that they have not replaced. The caller must not change them.
-func (m *Machine) Quotas() []*holdfastv1.Quota {
+func (view *View) Quotas() []*holdfastv1.Quota {
 	all := defaultQuotas
 	for _, q := range defaultQuotas {
-		if i, found := findQuota(m.quotas, q.Subject); found {
-			all = withQuota(all, m.quotas[i], false)
+		if i, found := findQuota(view.quotas, q.Subject); found {
+			all = withQuota(all, view.quotas[i], false)
 		}
 	}
-	rest := slices.DeleteFunc(slices.Clone(m.quotas), func(q *holdfastv1.Quota) bool {
+	rest := slices.DeleteFunc(slices.Clone(view.quotas), func(q *holdfastv1.Quota) bool {
 		_, found := findQuota(defaultQuotas, q.Subject)
 		return found
 	})
@@ -126,15 +126,15 @@ func (m *Machine) Quotas() []*holdfastv1.Quota {
 }
 
 // QuotaLimit returns how much of a resource a subject may use, 0 for any amount.
-func (m *Machine) QuotaLimit(subject string, r holdfastv1.Resource) uint64 {
-	if !m.Has(feature.Quotas) {
+func (view *View) QuotaLimit(subject string, r holdfastv1.Resource) uint64 {
+	if !view.Has(feature.Quotas) {
 		return 0
 	}
 	each := subject
 	if kind, _, named := strings.Cut(subject, ":"); named {
 		each = kind + ":" + eachName
 	}
-	return *cmp.Or(limitIn(m.quotas, subject, r), limitIn(m.quotas, each, r), limitIn(defaultQuotas, each, r), new(uint64))
+	return *cmp.Or(limitIn(view.quotas, subject, r), limitIn(view.quotas, each, r), limitIn(defaultQuotas, each, r), new(uint64))
 }
 
 func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) *uint64 {
@@ -152,17 +152,17 @@ func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) 
 
 // AdmitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. One that has no more subtasks than
 // cur is always admitted, so a lower quota does not keep a job from being fixed.
-func (m *Machine) AdmitSubtasks(j, cur jobState) *holdfastv1.Error {
-	wanted, had := m.QuotaUse(j, subtaskCount), uint64(CountSubtasks(cmp.Or(cur, &internalv1.Job{})))
+func (view *View) AdmitSubtasks(j, cur jobState) *holdfastv1.Error {
+	wanted, had := view.QuotaUse(j, subtaskCount), uint64(CountSubtasks(cmp.Or(cur, &internalv1.Job{})))
 	for _, subject := range QuotaSubjects(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {
-		limit := m.QuotaLimit(subject, subtaskCount)
+		limit := view.QuotaLimit(subject, subtaskCount)
 		if limit == 0 || wanted <= had {
 			continue
 		}
 		used := wanted
-		for other := range m.CountedJobs() {
+		for other := range view.CountedJobs() {
 			if other != cur && slices.Contains(QuotaSubjects(other), subject) {
-				used += m.QuotaUse(other, subtaskCount)
+				used += view.QuotaUse(other, subtaskCount)
 			}
 		}
 		if u := (&holdfastv1.Usage{Subject: subject, Resource: subtaskCount, Used: used, Limit: limit}); used > limit {

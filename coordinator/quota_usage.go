@@ -12,9 +12,9 @@ import (
 var resources = []holdfastv1.Resource{logBytes, storageBytes, subtaskCount}
 
 // CountedJobs yields the jobs that count against quotas: the current generation of each job that has not ended.
-func (m *Machine) CountedJobs() iter.Seq[jobState] {
+func (view *View) CountedJobs() iter.Seq[jobState] {
 	return func(yield func(jobState) bool) {
-		for _, j := range m.jobs {
+		for _, j := range view.jobs {
 			if !Ended(j.Status) && !j.Candidate && !yield(j) {
 				return
 			}
@@ -31,14 +31,14 @@ func QuotaSubjects(j jobState) []string {
 }
 
 // QuotaUse returns how much of a resource a job has.
-func (m *Machine) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
+func (view *View) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
 	switch {
 	case r == subtaskCount:
 		return uint64(CountSubtasks(j))
 	case r == storageBytes:
 		return storedBytes(j)
 	case !OnHost(j):
-		ForSubtasks(j, func(_ vertexState, st subtaskState) { n += m.keyed.Bytes(st.Id) })
+		ForSubtasks(j, func(_ vertexState, st subtaskState) { n += view.keyed.Bytes(st.Id) })
 	}
 	return n
 }
@@ -64,18 +64,18 @@ func storedBytes(j jobState) (n uint64) {
 }
 
 // Usage lists what the cluster, each user and each job use, in the order of subject and resource.
-func (m *Machine) Usage() []*holdfastv1.Usage {
+func (view *View) Usage() []*holdfastv1.Usage {
 	var all []*holdfastv1.Usage
 	for _, r := range resources {
 		used := map[string]uint64{ClusterSubject: 0}
-		for j := range m.CountedJobs() {
-			n := m.QuotaUse(j, r)
+		for j := range view.CountedJobs() {
+			n := view.QuotaUse(j, r)
 			for _, subject := range QuotaSubjects(j) {
 				used[subject] += n
 			}
 		}
 		for subject, n := range used {
-			all = append(all, &holdfastv1.Usage{Subject: subject, Resource: r, Used: n, Limit: m.QuotaLimit(subject, r)})
+			all = append(all, &holdfastv1.Usage{Subject: subject, Resource: r, Used: n, Limit: view.QuotaLimit(subject, r)})
 		}
 	}
 	slices.SortFunc(all, func(a, b *holdfastv1.Usage) int {
@@ -85,21 +85,21 @@ func (m *Machine) Usage() []*holdfastv1.Usage {
 }
 
 // UsageOf lists the resources that a job uses, and the usage of its owner and of the cluster wherever those have a quota.
-func (m *Machine) UsageOf(jobID string) (all []*holdfastv1.Usage) {
-	j := m.byID[jobID]
+func (view *View) UsageOf(jobID string) (all []*holdfastv1.Usage) {
+	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) || j.Candidate {
 		return nil
 	}
 	for _, r := range resources {
-		own := m.QuotaUse(j, r)
+		own := view.QuotaUse(j, r)
 		for i, subject := range QuotaSubjects(j) {
-			u := &holdfastv1.Usage{Subject: subject, Resource: r, Used: own, Limit: m.QuotaLimit(subject, r)}
+			u := &holdfastv1.Usage{Subject: subject, Resource: r, Used: own, Limit: view.QuotaLimit(subject, r)}
 			if own == 0 || i > 0 && u.Limit == 0 {
 				continue
 			}
-			for other := range m.CountedJobs() {
+			for other := range view.CountedJobs() {
 				if i > 0 && other != j && (subject == ClusterSubject || other.Owner == j.Owner) {
-					u.Used += m.QuotaUse(other, r)
+					u.Used += view.QuotaUse(other, r)
 				}
 			}
 			all = append(all, u)
@@ -109,19 +109,19 @@ func (m *Machine) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 }
 
 // LogUsage returns the bytes of state that a job has in the log, and its own quota for them; a limit of 0 allows any amount.
-func (m *Machine) LogUsage(jobID string) (used, limit uint64) {
-	j := m.byID[jobID]
+func (view *View) LogUsage(jobID string) (used, limit uint64) {
+	j := view.byID[jobID]
 	if j == nil {
 		return 0, 0
 	}
-	return m.QuotaUse(j, logBytes), m.QuotaLimit(JobSubject+j.Spec.Name, logBytes)
+	return view.QuotaUse(j, logBytes), view.QuotaLimit(JobSubject+j.Spec.Name, logBytes)
 }
 
 // JobsInLog yields the id of each job whose state is in the log, also of one that has ended and keeps it, with the ids of its subtasks.
-func (m *Machine) JobsInLog() iter.Seq2[string, []uint64] {
+func (view *View) JobsInLog() iter.Seq2[string, []uint64] {
 	return func(yield func(string, []uint64) bool) {
 		var ids []uint64
-		for _, j := range m.jobs {
+		for _, j := range view.jobs {
 			if OnHost(j) {
 				continue
 			}
@@ -135,7 +135,7 @@ func (m *Machine) JobsInLog() iter.Seq2[string, []uint64] {
 }
 
 // Runs reports whether the subtasks of a job run, or may be assigned.
-func (m *Machine) Runs(jobID string) bool {
-	j := m.byID[jobID]
+func (view *View) Runs(jobID string) bool {
+	j := view.byID[jobID]
 	return j != nil && Assignable(j.Status) && !j.Candidate
 }

@@ -49,8 +49,8 @@ func EntryOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) int {
 
 // packable returns the entries of a sink that may be packed. A snapshot must be able to name exactly the output up to its checkpoint, so they
 // end at the oldest retained one.
-func (m *Machine) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
-	if !m.Has(feature.Packs) || IsTakenOver(s) || Ended(j.Status) || j.Spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
+func (view *View) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
+	if !view.Has(feature.Packs) || IsTakenOver(s) || Ended(j.Status) || j.Spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return nil
 	}
 	oldest := slices.Min(append(kept(j), j.LatestCompleted))
@@ -58,9 +58,9 @@ func (m *Machine) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
 }
 
 // Packable returns the entries of a sink that its publisher may pack now. They are shared with the machine.
-func (m *Machine) Packable(jobID, sinkID string) []*holdfastv1.OutputUnit {
-	if s := sinkOf(m.byID[jobID], sinkID); s != nil {
-		return m.packable(m.byID[jobID], s)
+func (view *View) Packable(jobID, sinkID string) []*holdfastv1.OutputUnit {
+	if s := sinkOf(view.byID[jobID], sinkID); s != nil {
+		return view.packable(view.byID[jobID], s)
 	}
 	return nil
 }

@@ -73,29 +73,29 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 
 // goesOnWith reports whether a job was restored from another one to go on in its place,
 // directly or by way of others that did.
-func (m *Machine) goesOnWith(j jobState, from string) bool {
-	for range m.jobs { // a chain is no longer
+func (view *View) goesOnWith(j jobState, from string) bool {
+	for range view.jobs { // a chain is no longer
 		if j.GetRestore() == nil || forks(j.Restore) {
 			return false
 		}
 		if j.Restore.JobId == from {
 			return true
 		}
-		j = m.byID[j.Restore.JobId]
+		j = view.byID[j.Restore.JobId]
 	}
 	return false
 }
 
 // RepeatedOutput returns a warning if a job starts from a snapshot after which the job that made it, or a successor, completed more checkpoints
 // with exactly-once sinks (rule K5).
-func (m *Machine) RepeatedOutput(jobID string) []string {
-	j := m.byID[jobID]
+func (view *View) RepeatedOutput(jobID string) []string {
+	j := view.byID[jobID]
 	if j.GetRestore() == nil || forks(j.Restore) || len(j.Sinks) == 0 {
 		return nil
 	}
 	start, last := j.Restore.CheckpointId, uint64(0)
-	for _, old := range m.jobs {
-		if old != j && (old.JobId == j.Restore.JobId || m.goesOnWith(old, j.Restore.JobId)) && slices.ContainsFunc(old.Spec.Operators, exactlyOnce) {
+	for _, old := range view.jobs {
+		if old != j && (old.JobId == j.Restore.JobId || view.goesOnWith(old, j.Restore.JobId)) && slices.ContainsFunc(old.Spec.Operators, exactlyOnce) {
 			last = max(last, old.LatestCompleted)
 		}
 	}

@@ -85,12 +85,12 @@ func UnitURL(base, path string) string {
 // unpublishedIn finds a job that has yet to publish what is in files of a snapshot, be it the
 // one that made it and has ended; nil if there is none. Checkpoints of a job, which have an
 // owner, share files.
-func (m *Machine) unpublishedIn(path, owner string) jobState {
+func (view *View) unpublishedIn(path, owner string) jobState {
 	directory := path
 	if owner != "" {
 		directory = path[:max(strings.LastIndexByte(path, '/'), 0)]
 	}
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
 			base := baseURL(j, s)
 			if slices.ContainsFunc(unitFiles(s.Units...), func(f *holdfastv1.FileHandle) bool {

@@ -13,8 +13,8 @@ import (
 
 // SinksOf numbers the sinks of a subtask's chain whose output the hosts publish, from 1
 // in the order of the specification; nil if it has none.
-func (m *Machine) SinksOf(subtask uint64) []*holdfastv1.SinkId {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) SinksOf(subtask uint64) []*holdfastv1.SinkId {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return nil
 	}
@@ -40,8 +40,8 @@ type OutputBounds struct {
 }
 
 // OutputBoundsOf returns the bounds of a subtask's output.
-func (m *Machine) OutputBoundsOf(subtask uint64) OutputBounds {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) OutputBoundsOf(subtask uint64) OutputBounds {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return OutputBounds{}
 	}
@@ -56,7 +56,7 @@ func (m *Machine) OutputBoundsOf(subtask uint64) OutputBounds {
 }
 
 // OutputInlineOf returns how many bytes of output each subtask of a job may keep inline; see OutputBounds.Inline.
-func (m *Machine) OutputInlineOf(jobID string) int { return outputInlineOf(m.byID[jobID]) }
+func (view *View) OutputInlineOf(jobID string) int { return outputInlineOf(view.byID[jobID]) }
 
 // outputInlineOf returns the share of a subtask in what a job may have in the log.
 func outputInlineOf(j jobState) int {
@@ -113,9 +113,9 @@ type Publication struct {
 }
 
 // Publications lists the sinks that a node's process is to publish, by job.
-func (m *Machine) Publications(nodeID, incarnation string) []Publication {
+func (view *View) Publications(nodeID, incarnation string) []Publication {
 	var out []Publication
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
 			if s.NodeId == nodeID && s.Incarnation == incarnation && s.Token != 0 && Publishes(j, s) {
 				out = append(out, publicationOf(j, s))
@@ -126,8 +126,8 @@ func (m *Machine) Publications(nodeID, incarnation string) []Publication {
 }
 
 // PublicationOf returns what a publisher is to do now; false: its assignment has ended.
-func (m *Machine) PublicationOf(jobID, sinkID string, token uint64) (Publication, bool) {
-	j := m.byID[jobID]
+func (view *View) PublicationOf(jobID, sinkID string, token uint64) (Publication, bool) {
+	j := view.byID[jobID]
 	s := sinkOf(j, sinkID)
 	if s == nil || !sinkTokenIsCurrent(s, token) || !Publishes(j, s) {
 		return Publication{}, false
@@ -136,8 +136,8 @@ func (m *Machine) PublicationOf(jobID, sinkID string, token uint64) (Publication
 }
 
 // OtherPublications lists the sinks of a job besides one, wherever they are assigned.
-func (m *Machine) OtherPublications(jobID, sinkID string) (out []Publication) {
-	j := m.byID[jobID]
+func (view *View) OtherPublications(jobID, sinkID string) (out []Publication) {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil
 	}
@@ -211,16 +211,16 @@ func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
 }
 
 // WaitingOutput returns all entries of a sink that are not published, with the directory of their files. They are shared with the machine.
-func (m *Machine) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.OutputUnit, base string) {
-	if s := sinkOf(m.byID[jobID], sinkID); s != nil {
-		return s.Units, baseURL(m.byID[jobID], s)
+func (view *View) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.OutputUnit, base string) {
+	if s := sinkOf(view.byID[jobID], sinkID); s != nil {
+		return s.Units, baseURL(view.byID[jobID], s)
 	}
 	return nil, ""
 }
 
 // ProgramSinks lists the sinks whose output goes to a program's function: those of the named job's operator, in all of its generations.
-func (m *Machine) ProgramSinks(jobName, operatorUID string) (out []Publication) {
-	for _, j := range m.jobs {
+func (view *View) ProgramSinks(jobName, operatorUID string) (out []Publication) {
+	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
 			if j.Spec.Name == jobName && s.OperatorUid == operatorUID && sinkSpec(j, s).GetConnector() == ProgramConnector && Publishes(j, s) {
 				out = append(out, publicationOf(j, s))
@@ -231,8 +231,8 @@ func (m *Machine) ProgramSinks(jobName, operatorUID string) (out []Publication) 
 }
 
 // SinkSpecOf returns the current specification of a job's sink, or nil if there is no such unfinished sink.
-func (m *Machine) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
-	j := m.byID[jobID]
+func (view *View) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
+	j := view.byID[jobID]
 	if s := sinkOf(j, sinkID); s != nil {
 		return sinkSpec(j, s)
 	}
@@ -249,14 +249,14 @@ func shownProblem(j jobState, s *internalv1.Sink) *holdfastv1.Error {
 }
 
 // describeSinks returns what people see of a job's sinks.
-func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
+func (view *View) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	var out []*holdfastv1.SinkDescription
 	for _, s := range j.Sinks {
 		spec := sinkSpec(j, s)
 		units, records, bytes := Backlog(s.Units)
 		d := &holdfastv1.SinkDescription{
 			Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published,
-			Units: uint32(units), Records: records, Bytes: bytes, NodeId: s.NodeId, NodeName: m.NodeName(s.NodeId), Problem: shownProblem(j, s), Border: s.Border,
+			Units: uint32(units), Records: records, Bytes: bytes, NodeId: s.NodeId, NodeName: view.NodeName(s.NodeId), Problem: shownProblem(j, s), Border: s.Border,
 			Topics: spec.GetTopics(), BootstrapServers: spec.GetProperties()[bootstrapServers], Connector: spec.GetConnector(), Url: spec.GetProperties()[databaseURL],
 			RejectedRows: s.RejectedRows, DroppedFields: s.DroppedFields,
 		}

@@ -229,8 +229,8 @@ func forgetGap(j jobState, p *holdfastv1.Position) {
 }
 
 // PositionsOf returns the positions from which a source would continue after a restart, and the checkpoint that has them.
-func (m *Machine) PositionsOf(jobID, uid string) (positions []*holdfastv1.Position, checkpoint uint64) {
-	j := m.byID[jobID]
+func (view *View) PositionsOf(jobID, uid string) (positions []*holdfastv1.Position, checkpoint uint64) {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil, 0
 	}
@@ -250,8 +250,8 @@ func (m *Machine) PositionsOf(jobID, uid string) (positions []*holdfastv1.Positi
 }
 
 // MovedFrom returns the positions that a seek has replaced, until the next checkpoint completes.
-func (m *Machine) MovedFrom(jobID string) []*holdfastv1.Position {
-	if j := m.byID[jobID]; j != nil && j.SoughtUid == "" {
+func (view *View) MovedFrom(jobID string) []*holdfastv1.Position {
+	if j := view.byID[jobID]; j != nil && j.SoughtUid == "" {
 		return FullPositions(j.Sought)
 	}
 	return nil

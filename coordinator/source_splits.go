@@ -145,8 +145,8 @@ func anyFinished(v vertexState) bool {
 
 // KnownSplits returns the splits whose positions are already known when a source is asked to discover its splits. These are the recorded
 // splits or, before the first answer, those of the snapshot that the job was submitted with.
-func (m *Machine) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
-	j := m.byID[jobID]
+func (view *View) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil
 	}
@@ -178,8 +178,8 @@ type SplitsOf struct {
 }
 
 // SplitsOf returns the splits that were added to a subtask after its assignment.
-func (m *Machine) SplitsOf(subtask uint64) (out SplitsOf) {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) SplitsOf(subtask uint64) (out SplitsOf) {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return out
 	}
@@ -256,8 +256,8 @@ func (m *Machine) partitioningOf(j jobState) string {
 
 // partitioningAccepted reports whether clients are not to look for keys in several partitions: a person knows of them, or
 // nobody could accept them yet.
-func (m *Machine) partitioningAccepted(j jobState) bool {
-	return j.PartitioningAccepted || !m.Has(feature.PartitionChecks)
+func (view *View) partitioningAccepted(j jobState) bool {
+	return j.PartitioningAccepted || !view.Has(feature.PartitionChecks)
 }
 
 // checkPartitions refuses to begin a co-partitioned job from state whose keys were in other partitions.

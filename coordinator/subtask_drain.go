@@ -13,9 +13,9 @@ import (
 // From version 8 on subtasks that the driver moves to another node or process leave in the same way.
 
 // LeavesAtCheckpoint reports whether a node that stops should keep the attempt of a subtask until a checkpoint.
-func (m *Machine) LeavesAtCheckpoint(ref SubtaskRef) bool {
+func (view *View) LeavesAtCheckpoint(ref SubtaskRef) bool {
 	j := ref.Job
-	return m.Has(feature.Draining) && CheckpointsEnabled(j) && !Resumable(ref) && !OutputBacklog(j) &&
+	return view.Has(feature.Draining) && CheckpointsEnabled(j) && !Resumable(ref) && !OutputBacklog(j) &&
 		j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING && ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 }
 

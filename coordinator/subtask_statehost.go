@@ -116,8 +116,8 @@ type Home struct {
 
 // HomeElsewhere returns the client address of another node if a waiting subtask, which this stream could run, has its only state there. An
 // idle stream of the job should go to that node.
-func (m *Machine) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (address string, ok bool) {
-	j := m.byID[jobID]
+func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (address string, ok bool) {
+	j := view.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
 		return "", false
 	}
@@ -126,7 +126,7 @@ func (m *Machine) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 		if !waits || ok || v.Region != 0 || !RunsAll(operatorUIDs, v.Chain) {
 			return
 		}
-		if n := m.NodeRecord(st.HomeNodeId); n != nil && n.Incarnation == st.HomeIncarnation && m.leadsAway(n, nodeID) {
+		if n := view.NodeRecord(st.HomeNodeId); n != nil && n.Incarnation == st.HomeIncarnation && view.leadsAway(n, nodeID) {
 			address, ok = n.ClientAddress, true
 		}
 	})
@@ -134,15 +134,15 @@ func (m *Machine) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 }
 
 // leadsAway reports whether a client of one node gets to another one by its address. Many agents have the same one, of loopback.
-func (m *Machine) leadsAway(to *internalv1.Node, from string) bool {
-	own := m.NodeRecord(from)
+func (view *View) leadsAway(to *internalv1.Node, from string) bool {
+	own := view.NodeRecord(from)
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)
 }
 
 // HomesOfRegions locates the state of waiting subtasks that must start together. It returns how many have their state on the given node, and
 // the client addresses of the other nodes, each once for every stream that is needed there.
-func (m *Machine) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []string) {
-	j := m.byID[jobID]
+func (view *View) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []string) {
+	j := view.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
 		return 0, nil
 	}
@@ -151,11 +151,11 @@ func (m *Machine) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []st
 		if v.Region == 0 || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || done(v, st) {
 			return
 		}
-		switch n := m.NodeRecord(st.HomeNodeId); {
+		switch n := view.NodeRecord(st.HomeNodeId); {
 		case n == nil || n.Incarnation != st.HomeIncarnation:
 		case n.NodeId == nodeID:
 			here++
-		case m.leadsAway(n, nodeID):
+		case view.leadsAway(n, nodeID):
 			elsewhere = append(elsewhere, n.ClientAddress)
 		}
 	})

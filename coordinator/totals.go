@@ -150,7 +150,7 @@ func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotal
 }
 
 // ChainOf returns the uids of the operators that a subtask runs. They must not be changed.
-func (m *Machine) ChainOf(subtask uint64) []string { return m.bySubtask[subtask].Vertex.GetChain() }
+func (view *View) ChainOf(subtask uint64) []string { return view.bySubtask[subtask].Vertex.GetChain() }
 
 // DropReasons describes the non-zero counts of dropped records, as in "3 late, 1 skipped".
 func DropReasons(late, skipped, deadLettered uint64) string {

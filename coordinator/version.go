@@ -52,10 +52,10 @@ func (v Versions) Check(cluster uint32) error {
 
 // ClusterVersion returns the committed cluster version: commands of a higher one are
 // not in the log and must not be proposed.
-func (m *Machine) ClusterVersion() uint32 { return max(m.clusterVersion, FirstVersion) }
+func (view *View) ClusterVersion() uint32 { return max(view.clusterVersion, FirstVersion) }
 
 // Has reports whether the committed cluster version enables a feature (invariant 7).
-func (m *Machine) Has(f feature.Feature) bool { return f.EnabledAt(m.ClusterVersion()) }
+func (view *View) Has(f feature.Feature) bool { return f.EnabledAt(view.ClusterVersion()) }
 
 // wording picks the text of an error that the state keeps. Replicas of version 1 are compared by such texts, so there
 // each stays as the release of that version had it. The texts of refusals are no state and need no such care.
@@ -103,29 +103,29 @@ func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 }
 
 // ClusterVersionDue returns the command that raises the cluster version once every member has registered that it supports the new one, or nil.
-func (m *Machine) ClusterVersionDue(members []string) *internalv1.Command {
+func (view *View) ClusterVersionDue(members []string) *internalv1.Command {
 	to := MaxVersion
 	for _, id := range members {
-		n := m.NodeRecord(id)
+		n := view.NodeRecord(id)
 		if n == nil {
 			return nil
 		}
 		to = min(to, n.MaxClusterVersion)
 	}
-	if to <= m.ClusterVersion() || len(members) == 0 {
+	if to <= view.ClusterVersion() || len(members) == 0 {
 		return nil
 	}
 	return &internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: to}}}
 }
 
 // VersionRises reports whether the cluster version is about to be raised, as in a cluster that was just made.
-func (m *Machine) VersionRises(members []string) bool {
+func (view *View) VersionRises(members []string) bool {
 	for _, id := range members {
-		if m.NodeRecord(id) == nil {
-			return m.ClusterVersion() < MaxVersion // it registers when it has started
+		if view.NodeRecord(id) == nil {
+			return view.ClusterVersion() < MaxVersion // it registers when it has started
 		}
 	}
-	return m.ClusterVersionDue(members) != nil
+	return view.ClusterVersionDue(members) != nil
 }
 
 // applySetClusterVersion raises the cluster version; a lower one changes

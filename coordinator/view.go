@@ -5,10 +5,34 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Everything a view returns is the caller's own: no later Apply changes it.
+// View is the state of a [Machine], for those who only read it. None of its methods changes the state. Readers share the lock that
+// Apply holds exclusively.
+//
+// A result belongs to the caller, and no later Apply changes it. The exceptions are the methods in view_records.go.
+type View struct {
+	keyed KeyedState
+
+	nextSubtaskID uint64
+	// clusterVersion is the committed one, 0 before the first.
+	clusterVersion uint32
+	jobs           []jobState // in the order of their creation
+	nodes          []*internalv1.Node
+	requests       []*internalv1.Request // oldest first
+	endedNames     endedNames            // from cluster version 3 on
+	rules          *holdfastv1.Rules     // from cluster version 7 on; replaced, never changed
+	quotas         []*holdfastv1.Quota   // from cluster version 8 on, by subject; replaced, never changed
+
+	// Indexes over the above, rebuilt by Restore.
+	byID      map[string]jobState
+	byName    map[string]jobState // the newest of each name that is no candidate
+	bySubtask map[uint64]SubtaskRef
+	bySession map[string]uint64
+	byRequest map[string]*internalv1.Request
+}
 
 // SubtaskView is what a host needs to know of a subtask to serve its stream.
 type SubtaskView struct {
@@ -69,18 +93,18 @@ type PendingView struct {
 }
 
 // SubtaskOfSession returns the subtask that a stream holds.
-func (m *Machine) SubtaskOfSession(session string) (SubtaskView, bool) {
-	id, ok := m.bySession[session]
+func (view *View) SubtaskOfSession(session string) (SubtaskView, bool) {
+	id, ok := view.bySession[session]
 	if !ok {
 		return SubtaskView{}, false
 	}
-	return m.Subtask(id)
+	return view.Subtask(id)
 }
 
 // SubtaskOfInstance returns the subtask of a job whose current attempt runs in a slot. It returns a finished subtask only if the slot has no
 // other.
-func (m *Machine) SubtaskOfInstance(jobID, instance string) (SubtaskView, bool) {
-	j := m.byID[jobID]
+func (view *View) SubtaskOfInstance(jobID, instance string) (SubtaskView, bool) {
+	j := view.byID[jobID]
 	if j == nil || instance == "" {
 		return SubtaskView{}, false
 	}
@@ -91,12 +115,12 @@ func (m *Machine) SubtaskOfInstance(jobID, instance string) (SubtaskView, bool) 
 			found = st.Id
 		}
 	})
-	return m.Subtask(found)
+	return view.Subtask(found)
 }
 
 // Subtask returns one subtask by its id.
-func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
-	ref, ok := m.bySubtask[id]
+func (view *View) Subtask(id uint64) (SubtaskView, bool) {
+	ref, ok := view.bySubtask[id]
 	if !ok {
 		return SubtaskView{}, false
 	}
@@ -106,11 +130,11 @@ func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
 		LastSeq: st.LastSeq, Refusal: st.Refusal, SessionID: st.SessionId, InstanceID: st.InstanceId, NodeID: st.NodeId,
 		CheckpointsEnabled: CheckpointsEnabled(j), AtLeastOnce: atLeastOnce(j), LatestCompleted: j.LatestCompleted, LastAborted: st.LastAborted,
 		Backend: j.Spec.StateBackend.GetName(), OnHost: OnHost(j), RestoredCheckpoint: st.RestoredCheckpoint,
-		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: Resumable(ref), LeavesAtCheckpoint: m.LeavesAtCheckpoint(ref),
+		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: Resumable(ref), LeavesAtCheckpoint: view.LeavesAtCheckpoint(ref),
 		Home: Home{NodeID: st.HomeNodeId, Incarnation: st.HomeIncarnation, Origin: st.HomeOrigin, Lost: st.HomeLost}, CreatedTopicIDs: createdTopicIDs(j), Moved: st.Moved,
 	}
 	if p := j.Pending; p != nil && !HasAcked(p, st.Id) {
-		v.Pending = &PendingView{ID: p.Id, Base: j.LatestCompleted, TriggeredMs: p.TriggeredMs, Kind: p.Kind, Then: thenOf(j, st), InFlight: m.inFlightLimit(ref)}
+		v.Pending = &PendingView{ID: p.Id, Base: j.LatestCompleted, TriggeredMs: p.TriggeredMs, Kind: p.Kind, Then: thenOf(j, st), InFlight: view.inFlightLimit(ref)}
 	}
 	if p := j.Pending; p != nil && hasOutput(ref) && !outputOf(j, st.Id).GetComplete() {
 		v.OutputPending = p.Id
@@ -135,8 +159,8 @@ func HasAcked(p *holdfastv1.Checkpoint, subtask uint64) bool {
 }
 
 // AssignFrame builds the message that gives a subtask to its stream.
-func (m *Machine) AssignFrame(id uint64) *holdfastv1.Assign {
-	ref, ok := m.bySubtask[id]
+func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
+	ref, ok := view.bySubtask[id]
 	if !ok {
 		return nil
 	}
@@ -145,8 +169,8 @@ func (m *Machine) AssignFrame(id uint64) *holdfastv1.Assign {
 		FencingToken: st.FencingToken, Attempt: st.Attempt, OperatorUid: v.OperatorUid, SubtaskIndex: st.Index,
 		Parallelism: v.Parallelism, MaxParallelism: v.KeyGroups, KeyGroupStart: st.KeyGroupStart, KeyGroupEnd: st.KeyGroupEnd,
 		StateIds: v.StateIds, RestoredCheckpointId: st.RestoredCheckpoint, LatestCompletedId: j.LatestCompleted,
-		CheckpointsEnabled: CheckpointsEnabled(j), CoPartitioned: v.CoPartitioned, Sinks: m.SinksOf(id),
-		AcceptGap: len(j.AcceptedGaps) > 0, PartitioningAccepted: m.partitioningAccepted(j),
+		CheckpointsEnabled: CheckpointsEnabled(j), CoPartitioned: v.CoPartitioned, Sinks: view.SinksOf(id),
+		AcceptGap: len(j.AcceptedGaps) > 0, PartitioningAccepted: view.partitioningAccepted(j),
 		ReportRecords: ReportsRecords(st), EventTime: EventTime(j.Spec), Readings: cloneReadings(j.Readings),
 	}
 	if !CheckpointsEnabled(j) && !fromRestore(j, st) {
@@ -155,10 +179,10 @@ func (m *Machine) AssignFrame(id uint64) *holdfastv1.Assign {
 	for _, s := range startSplits(j, v, st) {
 		a.Splits = append(a.Splits, proto.CloneOf(s))
 	}
-	inputs, outputs := m.EdgesOf(id)
+	inputs, outputs := view.EdgesOf(id)
 	a.Inputs = edgeIDs(inputs, func(EdgeView) uint32 { return v.Parallelism })
 	a.Outputs = edgeIDs(outputs, func(e EdgeView) uint32 { return uint32(len(e.Subtasks)) })
-	a.KeyTypes = m.keyTypesOf(ref)
+	a.KeyTypes = view.keyTypesOf(ref)
 	describeTime(a, j, v)
 	for _, r := range st.FailedRecords {
 		a.FailedRecords = append(a.FailedRecords, proto.CloneOf(r))
@@ -167,19 +191,19 @@ func (m *Machine) AssignFrame(id uint64) *holdfastv1.Assign {
 }
 
 // JobID finds a job by its id or, newest first, by its name.
-func (m *Machine) JobID(job string) (string, *holdfastv1.Error) {
-	if j := m.byID[job]; j != nil {
+func (view *View) JobID(job string) (string, *holdfastv1.Error) {
+	if j := view.byID[job]; j != nil {
 		return j.JobId, nil
 	}
-	if j := m.byName[job]; j != nil {
+	if j := view.byName[job]; j != nil {
 		return j.JobId, nil
 	}
 	return "", Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(job)+"; `holdfast list` shows the jobs")
 }
 
 // JobStatusOf returns the status of a job and the reason for it.
-func (m *Machine) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *holdfastv1.Error, ok bool) {
-	j := m.byID[id]
+func (view *View) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *holdfastv1.Error, ok bool) {
+	j := view.byID[id]
 	if j == nil {
 		return 0, nil, false
 	}
@@ -188,8 +212,8 @@ func (m *Machine) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *h
 
 // Undiscovered returns the sources of a job whose splits nobody has recorded,
 // and whether their start offsets must be resolved.
-func (m *Machine) Undiscovered(jobID string) (uids []string, resolve bool) {
-	j := m.byID[jobID]
+func (view *View) Undiscovered(jobID string) (uids []string, resolve bool) {
+	j := view.byID[jobID]
 	if j == nil || !Assignable(j.Status) || j.Candidate { // a candidate gets what the job has that it takes over
 		return nil, false
 	}
@@ -202,12 +226,12 @@ func (m *Machine) Undiscovered(jobID string) (uids []string, resolve bool) {
 }
 
 // StateOf finds a named state: the subtasks that hold it, its number and type.
-func (m *Machine) StateOf(sel *holdfastv1.StateSelector) (StateView, *holdfastv1.Error) {
-	id, e := m.JobID(sel.GetJob())
+func (view *View) StateOf(sel *holdfastv1.StateSelector) (StateView, *holdfastv1.Error) {
+	id, e := view.JobID(sel.GetJob())
 	if e != nil {
 		return StateView{}, e
 	}
-	j := m.byID[id]
+	j := view.byID[id]
 	v, ok := stateView(j, sel.OperatorUid, sel.StateName)
 	if !ok {
 		return v, noSuchState(j, sel.OperatorUid, sel.StateName)
@@ -238,12 +262,12 @@ func noSuchState(j jobState, uid, name string) *holdfastv1.Error {
 
 // OperatorStateOf finds the operator state that a selector names, and its job. It returns nil if the operator has no such state. Operator
 // state can be read only from retained checkpoints.
-func (m *Machine) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, d *holdfastv1.OperatorStateDescriptor, e *holdfastv1.Error) {
-	id, e := m.JobID(sel.GetJob())
+func (view *View) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, d *holdfastv1.OperatorStateDescriptor, e *holdfastv1.Error) {
+	id, e := view.JobID(sel.GetJob())
 	if e != nil {
 		return "", nil, e
 	}
-	j := m.byID[id]
+	j := view.byID[id]
 	for _, o := range j.Spec.Operators {
 		for _, x := range o.OperatorStates {
 			if o.Uid == sel.OperatorUid && x.Name == sel.StateName {

@@ -12,9 +12,9 @@ import (
 )
 
 // Summaries returns one line for each job, in the order of their creation.
-func (m *Machine) Summaries() []*holdfastv1.JobSummary {
-	out := make([]*holdfastv1.JobSummary, 0, len(m.jobs))
-	for _, j := range m.jobs {
+func (view *View) Summaries() []*holdfastv1.JobSummary {
+	out := make([]*holdfastv1.JobSummary, 0, len(view.jobs))
+	for _, j := range view.jobs {
 		if !j.Candidate && j.ReplacedByJobId == "" { // the history of a job has them
 			out = append(out, summary(j))
 		}
@@ -23,8 +23,8 @@ func (m *Machine) Summaries() []*holdfastv1.JobSummary {
 }
 
 // RecordsNamed returns the records of all jobs with a name, in the order of their creation. They must not be changed.
-func (m *Machine) RecordsNamed(name string) []*internalv1.Job {
-	return slices.DeleteFunc(slices.Clone(m.jobs), func(j jobState) bool { return j.Spec.Name != name })
+func (view *View) RecordsNamed(name string) []*internalv1.Job {
+	return slices.DeleteFunc(slices.Clone(view.jobs), func(j jobState) bool { return j.Spec.Name != name })
 }
 
 func summary(j jobState) *holdfastv1.JobSummary {
@@ -51,8 +51,8 @@ func summary(j jobState) *holdfastv1.JobSummary {
 }
 
 // Describe describes a job, except for the sizes of its states, which the keyed state knows, and its standby slots, which the leader knows.
-func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
-	j := m.byID[id]
+func (view *View) Describe(id string) *holdfastv1.JobDescription {
+	j := view.byID[id]
 	if j == nil {
 		return nil
 	}
@@ -60,8 +60,8 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j), Totals: CurrentTotals(j, nil),
 		Readings: cloneReadings(j.Readings),
 	}
-	d.Sinks, d.Generations, d.Locked, d.Owner = m.describeSinks(j), m.describeGenerations(j), j.Locked, j.Owner
-	d.KeyTypes = m.KeyTypesOf(id)
+	d.Sinks, d.Generations, d.Locked, d.Owner = view.describeSinks(j), view.describeGenerations(j), j.Locked, j.Owner
+	d.KeyTypes = view.KeyTypesOf(id)
 	for _, o := range j.Overrides {
 		d.ParallelismOverrides = append(d.ParallelismOverrides, proto.CloneOf(o))
 	}
@@ -71,7 +71,7 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		d.Subtasks = append(d.Subtasks, &holdfastv1.SubtaskDescription{
 			OperatorUid: v.OperatorUid, Index: st.Index, Status: st.Status, Attempt: st.Attempt, FencingToken: st.FencingToken,
-			LastSeq: st.LastSeq, NodeId: st.NodeId, NodeName: m.NodeName(st.NodeId), InstanceId: st.InstanceId, ProcessId: st.ProcessId, RestoredCheckpoint: st.RestoredCheckpoint,
+			LastSeq: st.LastSeq, NodeId: st.NodeId, NodeName: view.NodeName(st.NodeId), InstanceId: st.InstanceId, ProcessId: st.ProcessId, RestoredCheckpoint: st.RestoredCheckpoint,
 			Positions: describePositions(j, v, st), KeyGroupStart: st.KeyGroupStart, KeyGroupEnd: st.KeyGroupEnd,
 			Splits: uint32(len(splitsOf(v, st))),
 		})
@@ -114,8 +114,8 @@ func describePositions(j jobState, v vertexState, st subtaskState) []*holdfastv1
 
 // Checkpoints returns the pending and the remembered checkpoints of a job,
 // newest first.
-func (m *Machine) Checkpoints(id string) ([]*holdfastv1.Checkpoint, *holdfastv1.CheckpointCounts) {
-	j := m.byID[id]
+func (view *View) Checkpoints(id string) ([]*holdfastv1.Checkpoint, *holdfastv1.CheckpointCounts) {
+	j := view.byID[id]
 	if j == nil {
 		return nil, nil
 	}
@@ -150,19 +150,19 @@ func withoutHandles(c *holdfastv1.Checkpoint) *holdfastv1.Checkpoint {
 
 // CheckpointSummary returns the numbers over all completed checkpoints of a job,
 // nil if there was none.
-func (m *Machine) CheckpointSummary(id string) *holdfastv1.CheckpointSummary {
-	return proto.CloneOf(m.byID[id].GetSummary())
+func (view *View) CheckpointSummary(id string) *holdfastv1.CheckpointSummary {
+	return proto.CloneOf(view.byID[id].GetSummary())
 }
 
 // DescribeCheckpoint returns one remembered checkpoint of a job and the subtasks
 // whose acks it lacks.
-func (m *Machine) DescribeCheckpoint(jobID string, id uint64) (*holdfastv1.DescribeCheckpointResponse, *holdfastv1.Error) {
-	c := m.Checkpoint(jobID, id)
+func (view *View) DescribeCheckpoint(jobID string, id uint64) (*holdfastv1.DescribeCheckpointResponse, *holdfastv1.Error) {
+	c := view.Checkpoint(jobID, id)
 	if c == nil {
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND,
-			fmt.Sprintf("checkpoint %d of job %q is not remembered; `holdfast checkpoints` lists those that are", id, m.byID[jobID].GetSpec().GetName()))
+			fmt.Sprintf("checkpoint %d of job %q is not remembered; `holdfast checkpoints` lists those that are", id, view.byID[jobID].GetSpec().GetName()))
 	}
-	return &holdfastv1.DescribeCheckpointResponse{Checkpoint: c, Missing: missingAcks(m.byID[jobID], c)}, nil
+	return &holdfastv1.DescribeCheckpointResponse{Checkpoint: c, Missing: missingAcks(view.byID[jobID], c)}, nil
 }
 
 // counts completes the counted with what is under way.
@@ -175,8 +175,8 @@ func counts(j jobState) *holdfastv1.CheckpointCounts {
 }
 
 // Checkpoint returns one remembered checkpoint of a job, nil if unknown.
-func (m *Machine) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
-	all, _ := m.Checkpoints(jobID)
+func (view *View) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
+	all, _ := view.Checkpoints(jobID)
 	for _, c := range all {
 		if c.Id == id {
 			return c
@@ -187,8 +187,8 @@ func (m *Machine) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
 
 // StateSizes fills in the bytes and entries of every state of a job's described subtasks, by calling size. It covers only the memory backend;
 // state on hosts is not counted.
-func (m *Machine) StateSizes(jobID string, d *holdfastv1.JobDescription, size func(subtask uint64, state uint32) (bytes, entries int64)) {
-	j := m.byID[jobID]
+func (view *View) StateSizes(jobID string, d *holdfastv1.JobDescription, size func(subtask uint64, state uint32) (bytes, entries int64)) {
+	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) {
 		return
 	}
@@ -209,12 +209,12 @@ func (m *Machine) StateSizes(jobID string, d *holdfastv1.JobDescription, size fu
 }
 
 // describeGenerations returns the history of a job, oldest first.
-func (m *Machine) describeGenerations(j jobState) (out []*holdfastv1.Generation) {
+func (view *View) describeGenerations(j jobState) (out []*holdfastv1.Generation) {
 	cur := j
-	if x := m.byName[j.Spec.Name]; x != nil {
+	if x := view.byName[j.Spec.Name]; x != nil {
 		cur = x
 	}
-	for _, x := range m.generationsOf(cur) {
+	for _, x := range view.generationsOf(cur) {
 		g := &holdfastv1.Generation{
 			Number: GenerationOf(x), JobId: x.JobId, Release: x.Release, Status: generationStatus(x, x == cur), SubmittedMs: x.CreatedMs, BeganMs: x.BeganMs, EndedMs: x.EndedMs,
 			RestoredCheckpoint: tookOver(x).GetCheckpointId(), Difference: x.Difference, Reason: proto.CloneOf(x.Reason),
@@ -222,7 +222,7 @@ func (m *Machine) describeGenerations(j jobState) (out []*holdfastv1.Generation)
 		if IsWaitingCandidate(x) && g.Reason == nil {
 			g.Reason = whyWaits(cur)
 		}
-		if from := m.byID[tookOver(x).GetFrom().GetJob()]; from != nil {
+		if from := view.byID[tookOver(x).GetFrom().GetJob()]; from != nil {
 			g.RestoredGeneration = GenerationOf(from)
 		}
 		if !x.Candidate && x.BeganMs == 0 {
@@ -263,19 +263,19 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 
 // StandsBy is for the streams of a version that was replaced. It returns the error that makes their process stand by, or how the job has ended
 // under the newer version. For any other job it returns nil and 0.
-func (m *Machine) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
-	j := m.byID[jobID]
+func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
+	j := view.byID[jobID]
 	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {
 		return nil, 0, nil
 	}
-	by := m.byName[j.Spec.Name]
+	by := view.byName[j.Spec.Name]
 	if by == nil {
 		return nil, 0, nil
 	}
 	if Ended(by.Status) {
 		return nil, by.Status, by.Reason
 	}
-	if next := m.CandidateOf(by); next != nil {
+	if next := view.CandidateOf(by); next != nil {
 		by = next
 	}
 	return superseded(by, j), 0, nil
@@ -283,13 +283,13 @@ func (m *Machine) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1
 
 // GenerationOf returns a job's generation among the versions of its program. For a candidate it also returns the generation that runs until
 // the take-over, and otherwise 0.
-func (m *Machine) GenerationOf(jobID string) (number, replaces uint32) {
-	j := m.byID[jobID]
+func (view *View) GenerationOf(jobID string) (number, replaces uint32) {
+	j := view.byID[jobID]
 	if j == nil {
 		return 0, 0
 	}
 	if IsWaitingCandidate(j) && !j.Rescales {
-		replaces = GenerationOf(m.byID[j.ReplacesJobId])
+		replaces = GenerationOf(view.byID[j.ReplacesJobId])
 	}
 	return GenerationOf(j), replaces
 }
@@ -302,8 +302,8 @@ type SubtaskState struct {
 }
 
 // StatesOf returns the keyed states of a subtask. The definitions are shared with the machine, and must not be changed.
-func (m *Machine) StatesOf(subtask uint64) (out []SubtaskState) {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) StatesOf(subtask uint64) (out []SubtaskState) {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return nil
 	}

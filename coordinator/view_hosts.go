@@ -31,8 +31,8 @@ type RestorePoint struct {
 
 // RestorePointOf returns the snapshot that a subtask's current attempt starts from, or false if that attempt has ended and is forgotten. A
 // node that still has the subtask's state keeps that instead. The handles are shared with the machine and must not be changed.
-func (m *Machine) RestorePointOf(subtask uint64) (RestorePoint, bool) {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) RestorePointOf(subtask uint64) (RestorePoint, bool) {
+	ref, ok := view.bySubtask[subtask]
 	if !ok || ref.Subtask.Attempt == 0 {
 		return RestorePoint{}, false
 	}
@@ -58,13 +58,13 @@ func (m *Machine) RestorePointOf(subtask uint64) (RestorePoint, bool) {
 }
 
 // OperatorStateLimitOf bounds the operator state of a subtask of a job, in bytes.
-func (m *Machine) OperatorStateLimitOf(jobID string) int {
-	return OperatorStateLimit(m.byID[jobID].GetSpec().GetStateBackend().GetName())
+func (view *View) OperatorStateLimitOf(jobID string) int {
+	return OperatorStateLimit(view.byID[jobID].GetSpec().GetStateBackend().GetName())
 }
 
 // OperatorStatesOf lists the operator states of a subtask's chain.
-func (m *Machine) OperatorStatesOf(subtask uint64) []DeclaredOperatorState {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) OperatorStatesOf(subtask uint64) []DeclaredOperatorState {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return nil
 	}
@@ -73,14 +73,14 @@ func (m *Machine) OperatorStatesOf(subtask uint64) []DeclaredOperatorState {
 
 // BaseOf returns the checkpoint whose files the next ack of a subtask may share, 0
 // for none. Handles are shared with the machine and must not be changed.
-func (m *Machine) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.StateHandle) {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.StateHandle) {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return 0, nil
 	}
 	c := completedCheckpoint(ref.Job)
 	if c == nil {
-		return m.firstBase(ref.Job)
+		return view.firstBase(ref.Job)
 	}
 	if !c.Retained {
 		return 0, nil
@@ -89,8 +89,8 @@ func (m *Machine) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.State
 }
 
 // SpaceOf describes the keyed state of a subtask.
-func (m *Machine) SpaceOf(subtask uint64) (Space, bool) {
-	ref, ok := m.bySubtask[subtask]
+func (view *View) SpaceOf(subtask uint64) (Space, bool) {
+	ref, ok := view.bySubtask[subtask]
 	if !ok {
 		return Space{}, false
 	}
@@ -114,14 +114,14 @@ type Deletion struct {
 }
 
 // Deletions lists what is to be deleted, by job.
-func (m *Machine) Deletions() []Deletion {
+func (view *View) Deletions() []Deletion {
 	var out []Deletion
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		d := Deletion{JobID: j.JobId, DirectoryID: directoryID(j), Directory: j.Spec.Checkpoint.GetDirectory(), Files: slices.Clone(j.Deletions)}
 		// A job that has ended is read for the last time by what is still written.
 		d.All = j.DeleteDirectory && !slices.ContainsFunc(j.History, pinned) &&
-			(j.OutputHeir == "" && j.SharedDirectoryId == "" || m.unpublishedIn(directoryURL(j), "") == nil)
-		if j.DeleteRestored && m.unpublishedIn(j.Restore.GetFrom().GetPath(), j.Restore.GetOwnerJobId()) == nil {
+			(j.OutputHeir == "" && j.SharedDirectoryId == "" || view.unpublishedIn(directoryURL(j), "") == nil)
+		if j.DeleteRestored && view.unpublishedIn(j.Restore.GetFrom().GetPath(), j.Restore.GetOwnerJobId()) == nil {
 			d.Restored, d.RestoredSHA256 = j.Restore.GetFrom().GetPath(), j.Restore.GetMetadataSha256()
 		}
 		if d.All || len(d.Files) > 0 || d.Restored != "" {
@@ -132,9 +132,9 @@ func (m *Machine) Deletions() []Deletion {
 }
 
 // NewestFiles returns the files that hosts wrote for the newest completed checkpoint in a job's directory, relative to that directory.
-func (m *Machine) NewestFiles(jobID string) []string {
-	if j := m.byID[jobID]; j != nil {
-		all := m.sharers(j)
+func (view *View) NewestFiles(jobID string) []string {
+	if j := view.byID[jobID]; j != nil {
+		all := view.sharers(j)
 		if last := all[len(all)-1]; !Ended(last.Status) || j.SharedDirectoryId == "" {
 			return WrittenFiles(completedCheckpoint(last))
 		}
@@ -169,9 +169,9 @@ type Export struct {
 
 // Exports lists the checkpoints that wait to be written, each job's newest first. Only retained checkpoints are listed, so an export that
 // disappears from the list is abandoned.
-func (m *Machine) Exports() []Export {
+func (view *View) Exports() []Export {
 	var out []Export
-	for _, j := range m.jobs {
+	for _, j := range view.jobs {
 		for i := len(j.History) - 1; i >= 0; i-- {
 			c := j.History[i]
 			if !metadataDue(j, c) && !pinned(c) {
@@ -192,8 +192,8 @@ func (m *Machine) Exports() []Export {
 
 // SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. known is false until the log has either
 // result, and once it is forgotten. earlier lists previous savepoints of the same checkpoint.
-func (m *Machine) SavepointOutcome(jobID string, checkpoint uint64) (path string, earlier []string, known bool) {
-	j := m.byID[jobID]
+func (view *View) SavepointOutcome(jobID string, checkpoint uint64) (path string, earlier []string, known bool) {
+	j := view.byID[jobID]
 	if j == nil {
 		return "", nil, false
 	}
@@ -238,8 +238,8 @@ type SnapshotVertex struct {
 }
 
 // SnapshotOf returns a completed checkpoint that is retained.
-func (m *Machine) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
-	j := m.byID[jobID]
+func (view *View) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
+	j := view.byID[jobID]
 	if j == nil {
 		return nil, false
 	}

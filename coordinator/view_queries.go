@@ -32,12 +32,12 @@ type QueriedState struct {
 }
 
 // QueryState finds the live or the committed state of a job (rule F13 of stateserver/backend/LARGE-STATE.md).
-func (m *Machine) QueryState(job, uid, name string, live bool) (q QueriedState, e *holdfastv1.Error) {
-	id, e := m.JobID(job)
+func (view *View) QueryState(job, uid, name string, live bool) (q QueriedState, e *holdfastv1.Error) {
+	id, e := view.JobID(job)
 	if e != nil {
 		return q, e
 	}
-	j := m.byID[id]
+	j := view.byID[id]
 	o, e := queriedOperator(j, uid)
 	if e != nil {
 		return q, e
@@ -51,12 +51,12 @@ func (m *Machine) QueryState(job, uid, name string, live bool) (q QueriedState, 
 	case !ok:
 		return q, noSuchState(j, uid, name)
 	}
-	q.Operator, q.Declared, q.KeyType = o, v.Descriptor, cmp.Or(DeclaredKeyType(o), m.seenKeyType(j, uid))
+	q.Operator, q.Declared, q.KeyType = o, v.Descriptor, cmp.Or(DeclaredKeyType(o), view.seenKeyType(j, uid))
 	if live {
 		q.Source.StateView = v
-		return q, m.checkLive(j, v)
+		return q, view.checkLive(j, v)
 	}
-	q.Source, e = m.committedSource(j, uid, name)
+	q.Source, e = view.committedSource(j, uid, name)
 	return q, e
 }
 
@@ -72,8 +72,8 @@ func queriedOperator(j jobState, uid string) (*holdfastv1.Operator, *holdfastv1.
 		fmt.Sprintf("job %q has no operator %s; it has: %s", j.Spec.Name, Quote(uid), strings.Join(uids, ", ")))
 }
 
-func (m *Machine) seenKeyType(j jobState, uid string) string {
-	for _, k := range m.KeyTypesOf(j.JobId) {
+func (view *View) seenKeyType(j jobState, uid string) string {
+	for _, k := range view.KeyTypesOf(j.JobId) {
 		if k.OperatorUid == uid {
 			return k.Type
 		}
@@ -82,12 +82,12 @@ func (m *Machine) seenKeyType(j jobState, uid string) string {
 }
 
 // checkLive refuses working state that is gone, or that would look empty because it has not been restored yet.
-func (m *Machine) checkLive(j jobState, v StateView) *holdfastv1.Error {
+func (view *View) checkLive(j jobState, v StateView) *holdfastv1.Error {
 	if Ended(j.Status) {
 		return jobStateError(j, "it has no live state")
 	}
 	for _, r := range v.Subtasks {
-		if st := m.bySubtask[r.ID].Subtask; st.Loading || st.Attempt == 0 && j.Restore.GetCheckpointId() != 0 {
+		if st := view.bySubtask[r.ID].Subtask; st.Loading || st.Attempt == 0 && j.Restore.GetCheckpointId() != 0 {
 			return Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
 				fmt.Sprintf("the live state of job %q is not restored yet; try again, or query committed state", j.Spec.Name))
 		}
@@ -96,7 +96,7 @@ func (m *Machine) checkLive(j jobState, v StateView) *holdfastv1.Error {
 }
 
 // committedSource returns the snapshot that the job would restart from.
-func (m *Machine) committedSource(j jobState, uid, name string) (s StateSource, e *holdfastv1.Error) {
+func (view *View) committedSource(j jobState, uid, name string) (s StateSource, e *holdfastv1.Error) {
 	switch {
 	case j.Candidate || j.ReplacedByJobId != "":
 		return s, jobStateError(j, "another job has its name and its state; query the job by name")
@@ -112,12 +112,12 @@ func (m *Machine) committedSource(j jobState, uid, name string) (s StateSource, 
 		return s, nil
 	case j.LatestCompleted != 0:
 	case from.GetJob() != "":
-		owner = m.byID[from.Job]
+		owner = view.byID[from.Job]
 	default:
 		s.Path, s.ManifestSHA256 = from.GetPath(), j.Restore.MetadataSha256
 		return s, nil
 	}
-	if !m.readable(owner, s.CheckpointID) {
+	if !view.readable(owner, s.CheckpointID) {
 		return s, stateDropped(j)
 	}
 	s.StateView, _ = stateView(owner, uid, name) // a state that the new version adds is empty
@@ -127,13 +127,13 @@ func (m *Machine) committedSource(j jobState, uid, name string) (s StateSource, 
 
 // Readable reports whether the log has the state of a subtask at a completed checkpoint, or the handles of that state. For checkpoint 0 it
 // reports whether the subtask's job is alive.
-func (m *Machine) Readable(subtask, checkpoint uint64) bool {
-	return m.readable(m.bySubtask[subtask].Job, checkpoint)
+func (view *View) Readable(subtask, checkpoint uint64) bool {
+	return view.readable(view.bySubtask[subtask].Job, checkpoint)
 }
 
-func (m *Machine) readable(j jobState, checkpoint uint64) bool {
+func (view *View) readable(j jobState, checkpoint uint64) bool {
 	if j == nil || checkpoint == 0 {
 		return j != nil && !Ended(j.Status)
 	}
-	return remembered(j, checkpoint).GetRetained() && (!Ended(j.Status) || m.stateNeeded(j))
+	return remembered(j, checkpoint).GetRetained() && (!Ended(j.Status) || view.stateNeeded(j))
 }

@@ -104,8 +104,8 @@ func (f *fsm) Snapshot() (View, error) {
 }
 
 // read runs fn on the state of this node, with nothing applied meanwhile.
-func (f *fsm) read(fn func(m *coordinator.Machine, k *keyed.Store)) {
+func (f *fsm) read(fn func(view *coordinator.View, k *keyed.Store)) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	fn(f.machine, f.keyed.store)
+	fn(f.machine.View, f.keyed.store)
 }

@@ -27,7 +27,7 @@ func TestFSM_CheckpointsLeaveNothingBehind(t *testing.T) {
 		}
 		half := n / (checkpoints / 2)
 		records[half] = max(records[half], recordBytes(f))
-		f.read(func(_ *coordinator.Machine, k *keyed.Store) {
+		f.read(func(_ *coordinator.View, k *keyed.Store) {
 			frozen, err := k.Versions(1)
 			if err != nil {
 				t.Fatal(err)
@@ -51,8 +51,8 @@ func TestFSM_CheckpointsLeaveNothingBehind(t *testing.T) {
 
 // recordBytes returns the size of the coordinator's records in a snapshot.
 func recordBytes(f *fsm) (n int) {
-	f.read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, r := range m.Records() {
+	f.read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, r := range view.Records() {
 			n += proto.Size(r)
 		}
 	})

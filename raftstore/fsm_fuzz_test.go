@@ -166,7 +166,7 @@ func FuzzCommands(f *testing.F) {
 func adapted(tb testing.TB, f *fsm, cmd *internalv1.Command) []byte {
 	tb.Helper()
 	current := func(subtask uint64) (v coordinator.SubtaskView) {
-		f.read(func(m *coordinator.Machine, _ *keyed.Store) { v, _ = m.Subtask(subtask) })
+		f.read(func(view *coordinator.View, _ *keyed.Store) { v, _ = view.Subtask(subtask) })
 		return v
 	}
 	switch c := cmd.Command.(type) {
@@ -262,23 +262,23 @@ func reloaded(tb testing.TB, f *fsm) *fsm {
 
 // lookAtAll makes every view that tools and streams ask for.
 func lookAtAll(f *fsm) {
-	f.read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, s := range m.Summaries() {
-			m.Describe(s.JobId)
-			m.Checkpoints(s.JobId)
-			m.Undiscovered(s.JobId)
-			m.HomeElsewhere(s.JobId, "n", []string{"source", "counter"})
-			m.SnapshotOf(s.JobId, 1)
-			m.Orphans(s.JobId, []string{"shared/1-1-1-a"})
+	f.read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, s := range view.Summaries() {
+			view.Describe(s.JobId)
+			view.Checkpoints(s.JobId)
+			view.Undiscovered(s.JobId)
+			view.HomeElsewhere(s.JobId, "n", []string{"source", "counter"})
+			view.SnapshotOf(s.JobId, 1)
+			view.Orphans(s.JobId, []string{"shared/1-1-1-a"})
 		}
-		m.Deletions()
-		m.Exports()
+		view.Deletions()
+		view.Exports()
 		for id := range uint64(10) {
-			m.Subtask(id)
-			m.RestorePointOf(id)
-			m.BaseOf(id)
-			m.SpaceOf(id)
-			m.AssignFrame(id)
+			view.Subtask(id)
+			view.RestorePointOf(id)
+			view.BaseOf(id)
+			view.SpaceOf(id)
+			view.AssignFrame(id)
 		}
 	})
 }

@@ -174,8 +174,8 @@ func TestFSM_ReadersAndViewsBesideApply(t *testing.T) {
 				return
 			default:
 			}
-			f.read(func(m *coordinator.Machine, k *keyed.Store) {
-				v, _ := m.Subtask(1)
+			f.read(func(view *coordinator.View, k *keyed.Store) {
+				v, _ := view.Subtask(1)
 				var vals keyedstate.Values
 				if err := k.Get(1, 0, 1, keyedstate.ByHash, []uint32{16}, []byte("key-000000000007"), &vals); err != nil {
 					done <- err

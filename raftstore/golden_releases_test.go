@@ -122,5 +122,5 @@ func (g *goldenLog) rationing() {
 	if r := g.add(submit("one-too-many")); r.GetError().GetReason() != holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED {
 		g.t.Fatalf("a job beyond the quota of its user: %v", r)
 	}
-	g.must(driver.Suspension(g.f.machine, id, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED, "too large"), 1))
+	g.must(driver.Suspension(g.f.machine.View, id, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED, "too large"), 1))
 }

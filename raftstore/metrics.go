@@ -252,19 +252,19 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	if now := c.f.clock.Load(); now != nil {
 		nowMs = (*now)().UnixMilli()
 	}
-	c.f.read(func(m *coordinator.Machine, k *keyed.Store) {
-		out = append(m.StateMetrics(), keyedMetrics(m, k, nowMs)...)
+	c.f.read(func(view *coordinator.View, k *keyed.Store) {
+		out = append(view.StateMetrics(), keyedMetrics(view, k, nowMs)...)
 	})
 	for _, m := range out {
 		ch <- m
 	}
 }
 
-func keyedMetrics(m *coordinator.Machine, k *keyed.Store, nowMs int64) []prometheus.Metric {
+func keyedMetrics(view *coordinator.View, k *keyed.Store, nowMs int64) []prometheus.Metric {
 	var out []prometheus.Metric
 	frozen := 0
 	counted := map[uint64]bool{}
-	for _, s := range m.States() {
+	for _, s := range view.States() {
 		var keys, bytes int64
 		fullest := 0.0
 		for _, id := range s.Subtasks {

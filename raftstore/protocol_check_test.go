@@ -124,29 +124,29 @@ func (w *world) afterApply(p underWay, before applied, res *internalv1.CommandRe
 	if before.stale && (res.GetError().GetReason() != holdfastv1.ErrorReason_ERROR_REASON_FENCED || w.hash(w.truth) != before.hash) {
 		w.r.Fatalf("C4, invariant 1: %s of token %d was not fenced under token %d: %v", p.what, p.token, w.tokens[frameOf(p.cmd)-1], res)
 	}
-	w.truth.read(func(m *coordinator.Machine, k *keyed.Store) {
+	w.truth.read(func(view *coordinator.View, k *keyed.Store) {
 		for s := range w.subtasks {
-			v, _ := m.Subtask(uint64(s + 1))
+			v, _ := view.Subtask(uint64(s + 1))
 			if v.Token < w.tokens[s] {
 				w.r.Fatalf("invariant 1: the token of subtask %d fell from %d to %d", s, w.tokens[s], v.Token)
 			}
 			w.tokens[s] = v.Token
 			w.attempt[v.Token] = v.Attempt
 			if res.Error == nil && p.cmd.GetAssign() != nil && v.Attempt == index {
-				w.assigned(m, v)
+				w.assigned(view, v)
 			}
 			if !w.checkpoints {
 				w.countsOnce(k, s)
 			}
 		}
-		w.outcomes(m, k)
+		w.outcomes(view, k)
 	})
 }
 
 // assigned is C2: an attempt begins with the newest completed checkpoint.
-func (w *world) assigned(m *coordinator.Machine, v coordinator.SubtaskView) {
+func (w *world) assigned(view *coordinator.View, v coordinator.SubtaskView) {
 	w.current[v.ID-1] = v.Attempt
-	if r := m.AssignFrame(v.ID).RestoredCheckpointId; w.checkpoints && r != v.LatestCompleted {
+	if r := view.AssignFrame(v.ID).RestoredCheckpointId; w.checkpoints && r != v.LatestCompleted {
 		w.r.Fatalf("C2, invariant 4: attempt %d starts from checkpoint %d although %d is COMPLETED", v.Attempt, r, v.LatestCompleted)
 	}
 }
@@ -173,8 +173,8 @@ func rising(list []int) bool {
 
 // outcomes is C1, C2 and C3: one outcome for an id, an id never twice, and what
 // is completed is one cut.
-func (w *world) outcomes(m *coordinator.Machine, k *keyed.Store) {
-	list, counts := m.Checkpoints(modelJob)
+func (w *world) outcomes(view *coordinator.View, k *keyed.Store) {
+	list, counts := view.Checkpoints(modelJob)
 	pending := uint64(0)
 	for _, c := range list {
 		if c.Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING {
@@ -264,8 +264,8 @@ func (w *world) readsOwnWrites(p *process) {
 	if s == nil || p.token == 0 || s.token != p.token {
 		return
 	}
-	s.host.f.read(func(m *coordinator.Machine, k *keyed.Store) {
-		v, ok := m.Subtask(uint64(p.subtask + 1))
+	s.host.f.read(func(view *coordinator.View, k *keyed.Store) {
+		v, ok := view.Subtask(uint64(p.subtask + 1))
 		// Where the state of the node is older, the Get waits; where it is of
 		// another token, it is not answered.
 		if !ok || s.host.f.lastIndex < s.ackedAt || v.Token != p.token {
@@ -303,11 +303,11 @@ func (w *world) finish() {
 // describe returns where everybody is.
 func (w *world) describe() string {
 	var b strings.Builder
-	w.truth.read(func(m *coordinator.Machine, _ *keyed.Store) {
-		status, reason, _ := m.JobStatusOf(modelJob)
+	w.truth.read(func(view *coordinator.View, _ *keyed.Store) {
+		status, reason, _ := view.JobStatusOf(modelJob)
 		fmt.Fprintf(&b, "the job is %v, %v; checkpoints %v\n", status, reason, w.outcome)
 		for s := range w.subtasks {
-			v, _ := m.Subtask(uint64(s + 1))
+			v, _ := view.Subtask(uint64(s + 1))
 			fmt.Fprintf(&b, "subtask %d: %+v\n", s, v)
 		}
 	})
@@ -322,8 +322,8 @@ func (w *world) describe() string {
 }
 
 func (w *world) suspended() (yes bool) {
-	w.truth.read(func(m *coordinator.Machine, _ *keyed.Store) {
-		s, _, _ := m.JobStatusOf(modelJob)
+	w.truth.read(func(view *coordinator.View, _ *keyed.Store) {
+		s, _, _ := view.JobStatusOf(modelJob)
 		yes = s == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED
 	})
 	return yes
@@ -356,9 +356,9 @@ func (w *world) faultless(round int) {
 	for _, p := range w.procs {
 		p.faultless()
 	}
-	w.truth.read(func(m *coordinator.Machine, _ *keyed.Store) {
+	w.truth.read(func(view *coordinator.View, _ *keyed.Store) {
 		for s := range w.subtasks {
-			v, _ := m.Subtask(uint64(s + 1))
+			v, _ := view.Subtask(uint64(s + 1))
 			p := w.procs[2*s]
 			if h := w.holder(s); h != nil && h.stream != nil && v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 				// It was taken for lost, and is there.

@@ -125,11 +125,11 @@ func (p *process) askResume() {
 	if p.stream.resuming == 0 {
 		return
 	}
-	p.stream.host.f.read(func(m *coordinator.Machine, _ *keyed.Store) {
+	p.stream.host.f.read(func(view *coordinator.View, _ *keyed.Store) {
 		if p.stream.host.f.lastIndex < p.stream.resuming {
 			return // it waits until it has applied the attempt
 		}
-		v, _ := m.SubtaskOfInstance(modelJob, p.instance)
+		v, _ := view.SubtaskOfInstance(modelJob, p.instance)
 		if v.Attempt != p.stream.resuming || v.Refusal != nil {
 			p.drop() // Fenced, of another attempt
 			p.stream.resuming = 0
@@ -143,8 +143,8 @@ func (p *process) askResume() {
 // look is the host comparing what its state says with what it told the client.
 func (p *process) look() {
 	s := p.stream
-	s.host.f.read(func(m *coordinator.Machine, k *keyed.Store) {
-		v, holds := m.SubtaskOfSession(s.session)
+	s.host.f.read(func(view *coordinator.View, k *keyed.Store) {
+		v, holds := view.SubtaskOfSession(s.session)
 		switch {
 		case !holds && s.token != 0:
 			p.drop() // Revoke, or Refused
@@ -156,7 +156,7 @@ func (p *process) look() {
 		case !holds:
 			return
 		case v.Token != s.token && !slices.Contains(s.given, v.Token):
-			p.begin(m, k, v)
+			p.begin(view, k, v)
 			return
 		}
 		p.outcomes(v)
@@ -164,7 +164,7 @@ func (p *process) look() {
 }
 
 // begin takes a new token: of the attempt that goes on, or of another one.
-func (p *process) begin(m *coordinator.Machine, k *keyed.Store, v coordinator.SubtaskView) {
+func (p *process) begin(view *coordinator.View, k *keyed.Store, v coordinator.SubtaskView) {
 	s := p.stream
 	s.token, s.ackedAt = v.Token, v.Token
 	s.given = append(s.given, v.Token)
@@ -185,7 +185,7 @@ func (p *process) begin(m *coordinator.Machine, k *keyed.Store, v coordinator.Su
 		s.token = 0
 		return
 	}
-	a := m.AssignFrame(v.ID)
+	a := view.AssignFrame(v.ID)
 	if o := a.Splits[0].StartOffset; o != nil {
 		p.pos = int(*o)
 		for key, list := range fold(p.w.records[p.subtask], p.pos) {

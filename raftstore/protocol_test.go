@@ -280,9 +280,9 @@ func (w *world) anyView() *fsm {
 // lead proposes something that a leader may propose by what it sees.
 func (w *world) lead(f *fsm) {
 	r := w.r
-	f.read(func(m *coordinator.Machine, _ *keyed.Store) {
+	f.read(func(view *coordinator.View, _ *keyed.Store) {
 		id := uint64(rapid.IntRange(1, w.subtasks).Draw(r, "subtask"))
-		v, ok := m.Subtask(id)
+		v, ok := view.Subtask(id)
 		if !ok {
 			return
 		}

@@ -80,7 +80,7 @@ func (s *Store) Versions() coordinator.Versions { return s.cfg.Versions }
 // Read runs fn on this node's state with nothing applied meanwhile. fn must be
 // short and keep nothing. The state may lag behind the leader's; see
 // [Node.WaitApplied] and [Node.Barrier].
-func (s *Store) Read(fn func(m *coordinator.Machine, k *keyed.Store)) { s.fsm.read(fn) }
+func (s *Store) Read(fn func(view *coordinator.View, k *keyed.Store)) { s.fsm.read(fn) }
 
 // Watch returns a channel that receives a value after each change of a job, or of any job if the id is empty. Flushes do not count as changes.
 func (s *Store) Watch(jobID string) (changes <-chan struct{}, cancel func()) {

@@ -49,8 +49,8 @@ func (s *Server) newDiskGuard() *diskspace.Guard {
 	return diskspace.New(diskspace.Config{
 		Dir: s.cfg.StateDir, Limit: s.cfg.StateDiskBytes, Stopped: s.ctx.Done(),
 		JobOf: func(subtask uint64) (job string) {
-			s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-				v, _ := m.Subtask(subtask)
+			s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+				v, _ := view.Subtask(subtask)
 				job = v.JobID
 			})
 			return job
@@ -83,7 +83,7 @@ func (s *Server) openBackends() (err error) {
 }
 
 func (s *Server) jobRuns(job string) (runs bool) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { runs = m.Runs(job) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { runs = view.Runs(job) })
 	return runs
 }
 
@@ -145,8 +145,8 @@ func (s *Server) suspendForDisk(ctx context.Context, u diskspace.Usage) {
 			"or spread the job over more nodes; then run `holdfast resume %s`", name, s.node.Name(), u.ByJob[u.Suspend]>>20, u.Allowance>>20, limit, remedy, name),
 		"node", s.node.ID(), "bytes", fmt.Sprint(u.ByJob[u.Suspend]), "limit", fmt.Sprint(u.Allowance))
 	var c *internalv1.Command
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		c = driver.Suspension(m, u.Suspend, why, s.node.Now().UnixMilli())
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		c = driver.Suspension(view, u.Suspend, why, s.node.Now().UnixMilli())
 	})
 	if c != nil && s.proposeSuspension(ctx, c) {
 		s.log.Warn("a job does not fit on the disk of this node and is suspended",

@@ -30,8 +30,8 @@ func (s *Server) sweepExchange(ctx context.Context) {
 // has applied the log: an entry that is still to come is a later one.
 func (s *Server) epochOf(subtask uint64) (epoch uint64) {
 	epoch = s.node.AppliedIndex()
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		v, ok := m.Subtask(subtask)
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		v, ok := view.Subtask(subtask)
 		if ok && !coordinator.Ended(v.JobStatus) && (v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED) {
 			epoch = v.Token
 		}

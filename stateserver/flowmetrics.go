@@ -36,9 +36,9 @@ func (c flowCollector) Describe(ch chan<- *prometheus.Desc) {
 func (c flowCollector) Collect(ch chan<- prometheus.Metric) {
 	type subtask struct{ job, operator, index string }
 	all, names := c.s.sessions.Flows(), map[string]string{}
-	c.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		for _, f := range all {
-			names[f.JobID] = m.JobName(f.JobID)
+			names[f.JobID] = view.JobName(f.JobID)
 		}
 	})
 	seen := map[subtask]bool{}

@@ -47,7 +47,7 @@ func (c limitsCollector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	var usage []*holdfastv1.Usage
-	c.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { usage = m.Usage() })
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { usage = view.Usage() })
 	for _, u := range usage {
 		if u.Limit > 0 {
 			gauge(usedDesc, float64(u.Used), u.Subject, coordinator.ResourceName(u.Resource))

@@ -96,7 +96,7 @@ func (s *Server) admitted() bool {
 		return true
 	}
 	registered := false
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { registered = m.NodeOf(s.node.ID()) != nil })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { registered = view.NodeOf(s.node.ID()) != nil })
 	if !registered {
 		return false
 	}

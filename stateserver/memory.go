@@ -50,8 +50,8 @@ func (s *Server) watchMemory(ctx context.Context) {
 		}
 		// Only jobs make memory grow, so a node without any waits for the next one.
 		var submitted <-chan struct{}
-		s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-			if m.AtRest() && s.memory.warning.Load() == nil {
+		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+			if view.AtRest() && s.memory.warning.Load() == nil {
 				pause, submitted = time.Second, events
 			}
 		})
@@ -73,10 +73,10 @@ func (s *Server) measureLog() {
 	}
 	w.measured = applied
 	bytes, runs := map[string]int64{}, map[string]bool{}
-	s.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		for job, subtasks := range m.JobsInLog() {
+	s.node.Read(func(view *coordinator.View, k *keyed.Store) {
+		for job, subtasks := range view.JobsInLog() {
 			if n := k.MemoryOf(subtasks); n > 0 {
-				bytes[job], runs[job] = n, m.Runs(job)
+				bytes[job], runs[job] = n, view.Runs(job)
 			}
 		}
 	})
@@ -113,7 +113,7 @@ func (s *Server) warnOfMemory() {
 }
 
 func (s *Server) jobName(id string) (name string) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name, _ = m.NameOf(id) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { name, _ = view.NameOf(id) })
 	return name
 }
 
@@ -123,9 +123,9 @@ func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
 		"job", e.Job, "job_name", s.jobName(e.Job), "use", e.Use, "job_bytes", e.Bytes, "budget_bytes", e.Limit)
 	for ctx.Err() == nil {
 		var c *internalv1.Command
-		s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-			if m.Has(feature.MemorySuspension) { // before that only state on hosts suspends a job, by the flush that is refused
-				c = driver.Suspension(m, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
+		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+			if view.Has(feature.MemorySuspension) { // before that only state on hosts suspends a job, by the flush that is refused
+				c = driver.Suspension(view, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
 			}
 		})
 		if c == nil || s.proposeSuspension(ctx, c) {

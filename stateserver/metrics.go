@@ -143,9 +143,9 @@ func (c serverCollector) collectSources(ch chan<- prometheus.Metric) {
 	type source struct{ job, operator string }
 	records, failed, lags := map[source]uint64{}, map[source]uint64{}, map[source]uint64{}
 	all := c.s.sessions.Sources()
-	c.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		for _, x := range all {
-			of := source{m.JobName(x.JobID), x.Operator}
+			of := source{view.JobName(x.JobID), x.Operator}
 			records[of] += x.Records
 			failed[of] += x.Failed
 			if x.Lag != nil {

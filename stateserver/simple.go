@@ -23,9 +23,9 @@ func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialO
 		return s.localConn.DialFor(ctx, opts...)
 	}
 	id := ""
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, n := range m.Nodes() {
-			if m.NodeOf(n).GetClientAddress() == address {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, n := range view.Nodes() {
+			if view.NodeOf(n).GetClientAddress() == address {
 				id = n
 			}
 		}

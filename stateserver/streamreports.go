@@ -52,7 +52,7 @@ func (s *Server) registerOnce(ctx context.Context) *holdfastv1.Error {
 		Incarnation: s.incarnation, StateBackends: s.states.Names(), Agent: s.node.IsAgent(),
 	}
 	var have *internalv1.Node
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { have = m.NodeOf(want.NodeId) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { have = view.NodeOf(want.NodeId) })
 	if have.GetClientAddress() == want.ClientAddress && have.GetName() == want.Name && have.GetVersion() == want.Version &&
 		have.GetMinClusterVersion() == want.MinClusterVersion && have.GetMaxClusterVersion() == want.MaxClusterVersion &&
 		have.GetIncarnation() == want.Incarnation && slices.Equal(have.GetStateBackends(), want.StateBackends) {
@@ -90,9 +90,9 @@ func (s *Server) reportOnce(ctx context.Context) {
 	if s.node.IsAgent() {
 		r.LatelyInstanceIds = s.sessions.Lately()
 	}
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		// Before its entry the log counts what an earlier process had as this node's.
-		if m.NodeOf(s.node.ID()).GetIncarnation() == s.incarnation {
+		if view.NodeOf(s.node.ID()).GetIncarnation() == s.incarnation {
 			r.Incarnation = s.incarnation
 		}
 	})

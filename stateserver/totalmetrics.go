@@ -25,7 +25,7 @@ func (c totalsCollector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c totalsCollector) Collect(ch chan<- prometheus.Metric) {
 	var jobs map[string][]*holdfastv1.OperatorTotals
-	c.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { jobs = c.s.lead.Totals(m) })
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { jobs = c.s.lead.Totals(view) })
 	for job, totals := range jobs {
 		dropped := map[string]uint64{"late": 0, "skipped": 0, "dead_lettered": 0}
 		for _, t := range totals {

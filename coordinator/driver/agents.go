@@ -57,8 +57,8 @@ func (d *Driver) Silence(now time.Time, id string) time.Duration {
 
 // RaiseVersion returns the command that raises the cluster version once every voter supports the new one. Running agents of
 // an older build delay it by the agent timeout at most; after the raise they exit.
-func (d *Driver) RaiseVersion(now time.Time, m *coordinator.Machine, voters, agents []string) *internalv1.Command {
-	c := m.ClusterVersionDue(voters)
+func (d *Driver) RaiseVersion(now time.Time, view *coordinator.View, voters, agents []string) *internalv1.Command {
+	c := view.ClusterVersionDue(voters)
 	if c == nil {
 		d.agents.held = time.Time{}
 		return nil
@@ -67,7 +67,7 @@ func (d *Driver) RaiseVersion(now time.Time, m *coordinator.Machine, voters, age
 		d.agents.held = now
 	}
 	older := func(id string) bool {
-		n := m.NodeRecord(id)
+		n := view.NodeRecord(id)
 		return n != nil && n.MaxClusterVersion < c.GetSetClusterVersion().Version && !d.silent(now, id)
 	}
 	if now.Sub(d.agents.held) < d.cfg.AgentTimeout && slices.ContainsFunc(agents, older) {
@@ -77,13 +77,13 @@ func (d *Driver) RaiseVersion(now time.Time, m *coordinator.Machine, voters, age
 }
 
 // forgetNodes drops the reports of nodes that are members no more, and what no node has had for long.
-func (d *Driver) forgetNodes(now time.Time, m *coordinator.Machine) {
+func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 	maps.DeleteFunc(d.agents.back, func(process string, _ time.Time) bool {
-		return !slices.ContainsFunc(m.NodeRecords(), func(n *internalv1.Node) bool { return n.NodeId+n.Incarnation == process })
+		return !slices.ContainsFunc(view.NodeRecords(), func(n *internalv1.Node) bool { return n.NodeId+n.Incarnation == process })
 	})
 	maps.DeleteFunc(d.agents.beside, func(_ string, b beside) bool { return now.Sub(b.at) > stayTime })
 	for id, r := range d.reports {
-		if m.NodeRecord(id) == nil && now.Sub(r.at) >= d.cfg.SessionTimeout {
+		if view.NodeRecord(id) == nil && now.Sub(r.at) >= d.cfg.SessionTimeout {
 			delete(d.reports, id)
 			delete(d.spread.looked, id)
 			delete(d.spread.excess, id)
@@ -105,8 +105,8 @@ type beside struct {
 
 // Returns lists the streams of a node that should move back to their agent, which is available again. A client that cannot reach the agent
 // stays. Streams whose attempts would end with the move return at a checkpoint instead: see returnToAgents.
-func (d *Driver) Returns(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
-	n := m.NodeRecord(node)
+func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
+	n := view.NodeRecord(node)
 	if n == nil {
 		return nil
 	}
@@ -137,8 +137,8 @@ func (d *Driver) Returns(now time.Time, m *coordinator.Machine, node string) (ou
 			was.left = now
 		}
 		d.agents.beside[s.InstanceId] = was
-		to := d.agentNamed(now, m, was)
-		if to != nil && len(out) < maxMoves && d.movable(m, node, s) {
+		to := d.agentNamed(now, view, was)
+		if to != nil && len(out) < maxMoves && d.movable(view, node, s) {
 			out = append(out, d.AskToMove(now, s, to))
 		}
 	}
@@ -157,7 +157,7 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 
 // allBack reports whether the agents of all streams of a job that are elsewhere have been back for the session timeout: in a
 // rolling restart of the agents, a region would begin again for each of them.
-func (d *Driver) allBack(now time.Time, m *coordinator.Machine, job string) bool {
+func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool {
 	since := time.Time{}
 	for _, r := range d.reports {
 		for _, s := range r.byJob[job] {
@@ -165,7 +165,7 @@ func (d *Driver) allBack(now time.Time, m *coordinator.Machine, job string) bool
 			if !known || was.left.IsZero() {
 				continue
 			}
-			to := d.agentNamed(now, m, was)
+			to := d.agentNamed(now, view, was)
 			if to == nil {
 				return false
 			}
@@ -178,13 +178,13 @@ func (d *Driver) allBack(now time.Time, m *coordinator.Machine, job string) bool
 }
 
 // agentNamed finds the agent of a stream, if it was heard of since the stream left it.
-func (d *Driver) agentNamed(now time.Time, m *coordinator.Machine, was beside) *internalv1.Node {
-	i := slices.IndexFunc(m.NodeRecords(), func(n *internalv1.Node) bool {
+func (d *Driver) agentNamed(now time.Time, view *coordinator.View, was beside) *internalv1.Node {
+	i := slices.IndexFunc(view.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]
 		return n.Agent && n.Name == was.name && n.ClientAddress != "" && d.fresh(now, n.NodeId) && r.at.After(was.left) && r.incarnation == n.Incarnation && !r.draining
 	})
 	if i < 0 {
 		return nil
 	}
-	return m.NodeRecords()[i]
+	return view.NodeRecords()[i]
 }

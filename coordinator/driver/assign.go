@@ -10,29 +10,29 @@ import (
 
 // assign proposes streams for the subtasks that have none. A job begins only
 // when there is a slot for each; later each takes what it gets, and a region all or nothing.
-func (d *Driver) assign(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
+func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	regions, alone := d.waiting(now, j, t)
 	if len(regions)+len(alone) == 0 {
 		return nil
 	}
-	if first := j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED; first && (coordinator.OutputFirst(j) || !d.enough(now, m, j)) {
+	if first := j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED; first && (coordinator.OutputFirst(j) || !d.enough(now, view, j)) {
 		return nil
 	}
-	free := d.slotsFor(now, m, j, &t.balance)
+	free := d.slotsFor(now, view, j, &t.balance)
 	if free == nil {
 		return nil
 	}
 	var targets []*internalv1.AssignTarget
 	for _, region := range regions { // they come first: not every stream can have a part of one
 		before := free.copy()
-		more, missing := free.pick(m, region)
+		more, missing := free.pick(view, region)
 		if len(missing) > 0 || len(targets)+len(more) > maxTargets {
 			free = before
 			continue
 		}
 		targets = append(targets, more...)
 	}
-	more, _ := free.pick(m, alone)
+	more, _ := free.pick(view, alone)
 	targets = append(targets, more[:min(len(more), maxTargets-len(targets))]...)
 	if len(targets) == 0 {
 		return nil
@@ -75,13 +75,13 @@ func (d *Driver) waiting(now time.Time, j *internalv1.Job, t *jobTimers) (region
 }
 
 // enough reports whether there is a slot for every subtask of a job that begins.
-func (d *Driver) enough(now time.Time, m *coordinator.Machine, j *internalv1.Job) bool {
+func (d *Driver) enough(now time.Time, view *coordinator.View, j *internalv1.Job) bool {
 	for _, v := range j.Vertices {
 		if !v.SplitsRecorded && !j.Candidate {
 			return false
 		}
 	}
-	return len(d.unmatched(now, m, j)) == 0
+	return len(d.unmatched(now, view, j)) == 0
 }
 
 // restartDue reports whether the backoff of a failed subtask has passed. It is as long

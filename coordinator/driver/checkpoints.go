@@ -11,8 +11,8 @@ import (
 )
 
 // checkpoint begins the next checkpoint, or aborts the pending one if it is time.
-func (d *Driver) checkpoint(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
-	c, goesOn := j.Spec.Checkpoint, d.goesOn(now, m, j, t)
+func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
+	c, goesOn := j.Spec.Checkpoint, d.goesOn(now, view, j, t)
 	if p := j.Pending; p != nil {
 		why := d.expired(now, j, t)
 		if why == nil {
@@ -33,7 +33,7 @@ func (d *Driver) checkpoint(now time.Time, m *coordinator.Machine, j *internalv1
 	if t.completed != j.LatestCompleted {
 		t.completed, t.completedAt = j.LatestCompleted, now
 	}
-	if c := d.drain(now, m, j, t); c != nil {
+	if c := d.drain(now, view, j, t); c != nil {
 		return c
 	}
 	due := (now.Sub(t.lastBegin) >= time.Duration(c.IntervalMs)*time.Millisecond || d.outputAsks(now, j) ||
@@ -44,7 +44,7 @@ func (d *Driver) checkpoint(now time.Time, m *coordinator.Machine, j *internalv1
 	}
 	t.lastBegin = now
 	return &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{
-		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TimeMs: now.UnixMilli(), MovingSubtaskIds: d.planMoves(now, m, j, t),
+		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TimeMs: now.UnixMilli(), MovingSubtaskIds: d.planMoves(now, view, j, t),
 	}}}
 }
 
@@ -176,7 +176,7 @@ func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.Ope
 }
 
 // goesOn reports whether a job may have periodic checkpoints: all of it runs, or what does not had time to come back.
-func (d *Driver) goesOn(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) bool {
+func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) bool {
 	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		t.waitsSince = time.Time{}
 		return true
@@ -184,17 +184,17 @@ func (d *Driver) goesOn(now time.Time, m *coordinator.Machine, j *internalv1.Job
 	if t.waitsSince.IsZero() {
 		t.waitsSince = now
 	}
-	return now.Sub(t.waitsSince) >= d.cfg.SessionTimeout && len(coordinator.StandIns(j, m.ClusterVersion())) > 0
+	return now.Sub(t.waitsSince) >= d.cfg.SessionTimeout && len(coordinator.StandIns(j, view.ClusterVersion())) > 0
 }
 
 // drain begins a checkpoint at once, whatever interval and pause say, if a node that stops waits for one.
-func (d *Driver) drain(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
+func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	if !d.some.draining || j.Stopping || now.Sub(t.drainBegin) < drainRetry {
 		return nil
 	}
 	var nodes []string
 	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
-		if d.reports[st.NodeId].draining && d.reported(now, st) && m.LeavesAtCheckpoint(coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}) && !slices.Contains(nodes, st.NodeId) {
+		if d.reports[st.NodeId].draining && d.reported(now, st) && view.LeavesAtCheckpoint(coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}) && !slices.Contains(nodes, st.NodeId) {
 			nodes = append(nodes, st.NodeId)
 		}
 	})

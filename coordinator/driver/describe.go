@@ -15,7 +15,7 @@ import (
 )
 
 // unmatched returns the subtasks of a job that wait and for which there is no stream, if every other one takes one.
-func (d *Driver) unmatched(now time.Time, m *coordinator.Machine, j *internalv1.Job) []coordinator.SubtaskRef {
+func (d *Driver) unmatched(now time.Time, view *coordinator.View, j *internalv1.Job) []coordinator.SubtaskRef {
 	var want []coordinator.SubtaskRef
 	done := coordinator.FinishedForGood(j)
 	for _, inRegion := range []bool{true, false} { // as they are assigned
@@ -25,23 +25,23 @@ func (d *Driver) unmatched(now time.Time, m *coordinator.Machine, j *internalv1.
 			}
 		})
 	}
-	_, missing := newSlots(d.standbys(now, m, j.JobId)).pick(m, want)
+	_, missing := newSlots(d.standbys(now, view, j.JobId)).pick(view, want)
 	return missing
 }
 
 // Missing describes the streams or operator code that a job is waiting for, or returns "" if it waits for nothing.
-func (d *Driver) Missing(now time.Time, m *coordinator.Machine, jobID string) string {
-	j := m.JobRecord(jobID)
+func (d *Driver) Missing(now time.Time, view *coordinator.View, jobID string) string {
+	j := view.JobRecord(jobID)
 	if j == nil || !coordinator.Assignable(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		return ""
 	}
 	if coordinator.IsWaitingCandidate(j) && j.Rescales {
-		if n := len(d.missingAt(now, m, m.JobRecord(j.ReplacesJobId), j)); n > 0 {
+		if n := len(d.missingAt(now, view, view.JobRecord(j.ReplacesJobId), j)); n > 0 {
 			return moreSlots(n, coordinator.CountSubtasks(j))
 		}
 		return ""
 	}
-	missing := d.unmatched(now, m, j)
+	missing := d.unmatched(now, view, j)
 	if len(missing) == 0 {
 		return ""
 	}
@@ -150,11 +150,11 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 
 // DescribeFlow adds to a job's description what hosts report about its processes and its subtasks' throughput, restores and uploads, and
 // updates its totals. A description without subtasks gets only the totals.
-func (d *Driver) DescribeFlow(now time.Time, m *coordinator.Machine, to *holdfastv1.JobDescription) {
+func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfastv1.JobDescription) {
 	if len(to.GetSubtasks()) > 0 {
 		to.Processes = d.describeProcesses(now, to)
 	}
-	j := m.JobRecord(to.GetSummary().GetJobId())
+	j := view.JobRecord(to.GetSummary().GetJobId())
 	if j == nil || coordinator.Ended(j.Status) {
 		return
 	}
@@ -162,7 +162,7 @@ func (d *Driver) DescribeFlow(now time.Time, m *coordinator.Machine, to *holdfas
 	to.Totals = coordinator.CurrentTotals(j, func(st *internalv1.Subtask) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
 	coordinator.SumLosses(to.Summary, to.Totals)
 	if len(to.Subtasks) > 0 {
-		to.Usage = append(to.Usage, d.memoryWarnings(now, m, j.JobId)...)
+		to.Usage = append(to.Usage, d.memoryWarnings(now, view, j.JobId)...)
 	}
 	i := 0
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -201,9 +201,9 @@ func (d *Driver) flows(now time.Time, j *internalv1.Job) func(*internalv1.Subtas
 
 // Totals returns the operator totals of all live jobs, by job name. They include what running attempts have
 // reported, unless d is nil, as on a node that does not lead.
-func (d *Driver) Totals(now time.Time, m *coordinator.Machine) map[string][]*holdfastv1.OperatorTotals {
+func (d *Driver) Totals(now time.Time, view *coordinator.View) map[string][]*holdfastv1.OperatorTotals {
 	out := map[string][]*holdfastv1.OperatorTotals{}
-	for _, j := range m.JobRecords() {
+	for _, j := range view.JobRecords() {
 		if coordinator.Ended(j.Status) || coordinator.IsWaitingCandidate(j) {
 			continue
 		}

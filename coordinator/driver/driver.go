@@ -155,20 +155,20 @@ func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 }
 
 // StandbySlots counts the streams of a job that hold no subtask.
-func (d *Driver) StandbySlots(now time.Time, m *coordinator.Machine, jobID string) int {
-	return len(d.standbys(now, m, jobID))
+func (d *Driver) StandbySlots(now time.Time, view *coordinator.View, jobID string) int {
+	return len(d.standbys(now, view, jobID))
 }
 
 // Step returns the commands that are due. The caller proposes them, waits for
 // their results, and calls again.
-func (d *Driver) Step(now time.Time, m *coordinator.Machine) []*internalv1.Command {
+func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Command {
 	var out []*internalv1.Command
-	out = append(out, d.generations(now, m)...)
+	out = append(out, d.generations(now, view)...)
 	live, look := 0, !now.Before(d.lookAt)
 	if look {
 		d.lookAt = now.Add(lookEvery)
 	}
-	for _, j := range m.JobRecords() {
+	for _, j := range view.JobRecords() {
 		if !coordinator.Assignable(j.Status) || j.Candidate {
 			continue
 		}
@@ -195,41 +195,41 @@ func (d *Driver) Step(now time.Time, m *coordinator.Machine) []*internalv1.Comma
 		if len(moved) > 0 || coordinator.HasStopped(j) {
 			continue
 		}
-		if c := d.autoscale(now, m, j, t); c != nil {
+		if c := d.autoscale(now, view, j, t); c != nil {
 			out = append(out, c)
 			continue
 		}
 		if waits {
-			if c := d.assign(now, m, j, t); c != nil {
+			if c := d.assign(now, view, j, t); c != nil {
 				out = append(out, c)
 				continue
 			}
 		}
-		if c := d.checkpoint(now, m, j, t); c != nil {
+		if c := d.checkpoint(now, view, j, t); c != nil {
 			out = append(out, c)
 		}
 	}
-	out = append(out, d.assignPublishers(now, m)...)
-	out = append(out, d.findLostHomes(now, m)...)
+	out = append(out, d.assignPublishers(now, view)...)
+	out = append(out, d.findLostHomes(now, view)...)
 	if look {
-		out = append(out, d.dropExpired(now, m)...)
-		out = append(out, d.enforceQuotas(now, m)...)
-		d.forgetNodes(now, m)
+		out = append(out, d.dropExpired(now, view)...)
+		out = append(out, d.enforceQuotas(now, view)...)
+		d.forgetNodes(now, view)
 	}
-	d.forget(m, live)
+	d.forget(view, live)
 	return out
 }
 
 // forget drops the soft state of what has ended, where there is more of it than live jobs.
-func (d *Driver) forget(m *coordinator.Machine, live int) {
+func (d *Driver) forget(view *coordinator.View, live int) {
 	if len(d.jobs) > live {
 		for id := range d.jobs {
-			if j := m.JobRecord(id); j == nil || !coordinator.Assignable(j.Status) {
+			if j := view.JobRecord(id); j == nil || !coordinator.Assignable(j.Status) {
 				delete(d.jobs, id)
 			}
 		}
 	}
-	if len(d.missing) > 4*m.SubtaskCount()+64 {
+	if len(d.missing) > 4*view.SubtaskCount()+64 {
 		clear(d.missing)
 	}
 }

@@ -17,38 +17,38 @@ import (
 const takeOverPause = 500 * time.Millisecond
 
 // generations proposes what candidates wait for, and what follows from processes that are not there.
-func (d *Driver) generations(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
-	if !m.Has(feature.TakeOver) {
+func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
+	if !view.Has(feature.TakeOver) {
 		return nil
 	}
-	for _, j := range m.JobRecords() {
+	for _, j := range view.JobRecords() {
 		var c *internalv1.Command
 		switch {
 		case coordinator.Ended(j.Status):
 		case j.Candidate:
-			c = d.candidate(now, m, j)
+			c = d.candidate(now, view, j)
 		case j.ReplacesJobId != "", j.StoppedMs != 0:
-			c = d.attended(now, m, j)
+			c = d.attended(now, view, j)
 		}
 		if c != nil {
 			out = append(out, c)
 		}
 	}
 	maps.DeleteFunc(d.there, func(job string, _ *presence) bool {
-		return m.JobRecord(job) == nil || coordinator.Ended(m.JobRecord(job).Status)
+		return view.JobRecord(job) == nil || coordinator.Ended(view.JobRecord(job).Status)
 	})
 	return out
 }
 
 // candidate moves a candidate on. Once it has a stream for each subtask, the generation that works is cut; where that cannot
 // be, or takes too long, its newest checkpoint counts.
-func (d *Driver) candidate(now time.Time, m *coordinator.Machine, next *internalv1.Job) *internalv1.Command {
-	old, t := m.JobRecord(next.ReplacesJobId), d.presenceOf(now, next.JobId)
+func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internalv1.Job) *internalv1.Command {
+	old, t := view.JobRecord(next.ReplacesJobId), d.presenceOf(now, next.JobId)
 	if old == nil || coordinator.Ended(old.Status) {
 		return nil
 	}
-	if !d.whole(now, m, old, next) {
-		if !t.whole.IsZero() && d.mayBeWhole(now, m, old, next) {
+	if !d.whole(now, view, old, next) {
+		if !t.whole.IsZero() && d.mayBeWhole(now, view, old, next) {
 			return nil
 		}
 		t.whole = time.Time{}
@@ -96,22 +96,22 @@ func (d *Driver) candidate(now time.Time, m *coordinator.Machine, next *internal
 }
 
 // whole reports whether a candidate has all streams that it needs. One that rescales the job gets those of the job.
-func (d *Driver) whole(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
+func (d *Driver) whole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	if next.Rescales {
-		return d.enoughAt(now, m, old, next)
+		return d.enoughAt(now, view, old, next)
 	}
-	return d.enough(now, m, next)
+	return d.enough(now, view, next)
 }
 
 // mayBeWhole reports whether a candidate is whole if every report counts for the session timeout, as it does for a subtask that runs.
 // A busy host reports late. If each late report aborted the cut and restarted the wait for it, the candidate might never take over.
-func (d *Driver) mayBeWhole(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
-	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), m, old, next)
+func (d *Driver) mayBeWhole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
+	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), view, old, next)
 }
 
 // attended looks after the generation that works: whether it has a process, and whether it fails on trial while the one before
 // it stands by.
-func (d *Driver) attended(now time.Time, m *coordinator.Machine, j *internalv1.Job) *internalv1.Command {
+func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.Job) *internalv1.Command {
 	t := d.presenceOf(now, j.JobId)
 	gone := t.goneFor(now) >= d.cfg.Unattended
 	if gone && !j.Unattended || t.seen.Equal(now) && j.Unattended {
@@ -124,8 +124,8 @@ func (d *Driver) attended(now time.Time, m *coordinator.Machine, j *internalv1.J
 			JobId: j.JobId, Unattended: j.Unattended, TimeMs: now.UnixMilli(), RunningMs: ms,
 		}}}
 	}
-	before := m.JobRecord(j.ReplacesJobId)
-	if !coordinator.FailsTrial(j) || before == nil || now.UnixMilli()-before.StandsByMs >= d.cfg.Unattended.Milliseconds() || m.CandidateOf(j) != nil {
+	before := view.JobRecord(j.ReplacesJobId)
+	if !coordinator.FailsTrial(j) || before == nil || now.UnixMilli()-before.StandsByMs >= d.cfg.Unattended.Milliseconds() || view.CandidateOf(j) != nil {
 		return nil
 	}
 	reason, when := holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, "and had no checkpoint"
@@ -192,9 +192,9 @@ func (d *Driver) presenceOf(now time.Time, job string) *presence {
 }
 
 // dropExpired proposes to let go of states that were kept for their time.
-func (d *Driver) dropExpired(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
-	for _, j := range m.JobRecords() {
-		if j.StateKept && !m.KeepsUntilNextRun(j) && now.UnixMilli()-j.EndedMs >= d.cfg.KeepState.Milliseconds() {
+func (d *Driver) dropExpired(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
+	for _, j := range view.JobRecords() {
+		if j.StateKept && !view.KeepsUntilNextRun(j) && now.UnixMilli()-j.EndedMs >= d.cfg.KeepState.Milliseconds() {
 			out = append(out, &internalv1.Command{Command: &internalv1.Command_DropKeptState{DropKeptState: &internalv1.DropKeptState{
 				JobId: j.JobId, TimeMs: now.UnixMilli(),
 			}}})

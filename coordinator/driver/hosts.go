@@ -13,11 +13,11 @@ import (
 // findLostHomes proposes to give up the processes of which nothing was heard for the
 // session timeout and that have state which is nowhere else, in the order of the
 // subtasks that it belongs to.
-func (d *Driver) findLostHomes(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
+func (d *Driver) findLostHomes(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	type process struct{ node, incarnation string }
 	through := map[process]uint64{}
 	var silent []process
-	for _, j := range m.JobRecords() {
+	for _, j := range view.JobRecords() {
 		if coordinator.Ended(j.Status) || !coordinator.HasHome(j) {
 			continue
 		}
@@ -37,7 +37,7 @@ func (d *Driver) findLostHomes(now time.Time, m *coordinator.Machine) (out []*in
 		out = append(out, &internalv1.Command{Command: &internalv1.Command_LoseHost{LoseHost: &internalv1.LoseHost{
 			NodeId: p.node, Incarnation: p.incarnation, Through: through[p], TimeMs: now.UnixMilli(),
 			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST,
-				fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which has the only copy of the state of a job without checkpoints", d.cfg.SessionTimeout, m.NodeName(p.node)),
+				fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which has the only copy of the state of a job without checkpoints", d.cfg.SessionTimeout, view.NodeName(p.node)),
 				"node", p.node, "incarnation", p.incarnation),
 		}}})
 	}

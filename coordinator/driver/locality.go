@@ -15,11 +15,11 @@ type match struct {
 }
 
 // nearFiles swaps slots so that subtasks with much state start on the nodes that have their files (rule F5). Subtasks stay in their processes.
-func (s *slots) nearFiles(m *coordinator.Machine, matches []match) {
+func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 	holders := make([]map[string]uint64, len(matches))
 	var large []int
 	for i, x := range matches {
-		holders[i] = m.Holders(x.want.Subtask.Id)
+		holders[i] = view.Holders(x.want.Subtask.Id)
 		for _, bytes := range holders[i] {
 			if bytes > worthBytes && !slices.Contains(large, i) {
 				large = append(large, i)
@@ -27,7 +27,7 @@ func (s *slots) nearFiles(m *coordinator.Machine, matches []match) {
 		}
 	}
 	fits := func(x match, slot standby) bool {
-		return slot.ProcessId == x.slot.ProcessId && runs(slot, x.want) && mayHost(m, x.want, slot)
+		return slot.ProcessId == x.slot.ProcessId && runs(slot, x.want) && mayHost(view, x.want, slot)
 	}
 	// Each swap raises the total of local bytes, so the loop ends.
 	for swapped := true; swapped; {
@@ -54,8 +54,8 @@ func (s *slots) nearFiles(m *coordinator.Machine, matches []match) {
 type displacedSubtasks map[string]map[string]*internalv1.Subtask
 
 // of returns the subtask that a stream without one has left at another node, or nil.
-func (d displacedSubtasks) of(m *coordinator.Machine, s *internalv1.OperatorStream, node string) *internalv1.Subtask {
-	if j := m.JobRecord(s.JobId); j != nil && d[s.JobId] == nil {
+func (d displacedSubtasks) of(view *coordinator.View, s *internalv1.OperatorStream, node string) *internalv1.Subtask {
+	if j := view.JobRecord(s.JobId); j != nil && d[s.JobId] == nil {
 		d[s.JobId] = map[string]*internalv1.Subtask{}
 		coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 			if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
@@ -70,11 +70,11 @@ func (d displacedSubtasks) of(m *coordinator.Machine, s *internalv1.OperatorStre
 }
 
 // nearestHost returns the node that has most files of a subtask, apart from its host. It returns nil for no subtask, or for little state.
-func nearestHost(m *coordinator.Machine, st *internalv1.Subtask, hosts []*internalv1.Node) (nearest *internalv1.Node) {
+func nearestHost(view *coordinator.View, st *internalv1.Subtask, hosts []*internalv1.Node) (nearest *internalv1.Node) {
 	if st == nil {
 		return nil
 	}
-	holders, most := m.Holders(st.Id), uint64(worthBytes)
+	holders, most := view.Holders(st.Id), uint64(worthBytes)
 	for _, n := range hosts {
 		if n.NodeId != st.NodeId && holders[n.NodeId] > most {
 			nearest, most = n, holders[n.NodeId]

@@ -12,23 +12,23 @@ import (
 // assignPublishers proposes nodes for the sinks of all jobs that have none, also of jobs
 // that have ended: first the node that hosts the subtask, which has the files at hand, else
 // the one with the fewest sinks.
-func (d *Driver) assignPublishers(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
+func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	var nodes []*internalv1.Node
 	load, backlog := map[string]int{}, uint64(0)
-	if m.Has(feature.Packs) {
+	if view.Has(feature.Packs) {
 		backlog = d.cfg.MaxBacklogBytes
 	}
-	for _, j := range m.JobRecords() {
+	for _, j := range view.JobRecords() {
 		var targets []*internalv1.PublisherTarget
 		for _, s := range j.Sinks {
-			if !coordinator.Publishes(j, s) || d.hasPublisher(now, m, s) {
+			if !coordinator.Publishes(j, s) || d.hasPublisher(now, view, s) {
 				continue
 			}
 			if nodes == nil {
-				if nodes = d.publisherNodes(now, m); len(nodes) == 0 {
+				if nodes = d.publisherNodes(now, view); len(nodes) == 0 {
 					return nil
 				}
-				load = publisherLoad(m)
+				load = publisherLoad(view)
 			}
 			n := choosePublisher(nodes, load, hostOf(j, s))
 			load[n.NodeId]++
@@ -45,14 +45,14 @@ func (d *Driver) assignPublishers(now time.Time, m *coordinator.Machine) (out []
 
 // hasPublisher reports whether the process that a sink was given to is there, as far as
 // anybody knows.
-func (d *Driver) hasPublisher(now time.Time, m *coordinator.Machine, s *internalv1.Sink) bool {
-	n := m.NodeRecord(s.NodeId)
+func (d *Driver) hasPublisher(now time.Time, view *coordinator.View, s *internalv1.Sink) bool {
+	n := view.NodeRecord(s.NodeId)
 	return n != nil && n.Incarnation == s.Incarnation && !d.silent(now, s.NodeId)
 }
 
 // publisherNodes lists the registered nodes that are heard of, by their ids.
-func (d *Driver) publisherNodes(now time.Time, m *coordinator.Machine) (out []*internalv1.Node) {
-	for _, n := range m.SortedNodes() {
+func (d *Driver) publisherNodes(now time.Time, view *coordinator.View) (out []*internalv1.Node) {
+	for _, n := range view.SortedNodes() {
 		if r, known := d.reports[n.NodeId]; known && now.Sub(r.at) <= d.cfg.NodeSilence && r.incarnation == n.Incarnation {
 			out = append(out, n)
 		}
@@ -61,9 +61,9 @@ func (d *Driver) publisherNodes(now time.Time, m *coordinator.Machine) (out []*i
 }
 
 // publisherLoad counts the sinks of each node.
-func publisherLoad(m *coordinator.Machine) map[string]int {
+func publisherLoad(view *coordinator.View) map[string]int {
 	load := map[string]int{}
-	for _, j := range m.JobRecords() {
+	for _, j := range view.JobRecords() {
 		for _, s := range j.Sinks {
 			if coordinator.Publishes(j, s) {
 				load[s.NodeId]++

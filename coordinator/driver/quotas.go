@@ -16,11 +16,11 @@ const quotaEvery = time.Second
 
 // Suspension returns the command that suspends a job for exceeding a limit, or nil if the job is not running. The command
 // names an attempt, so a late command cannot suspend a job that has been resumed.
-func Suspension(m *coordinator.Machine, jobID string, why *holdfastv1.Error, timeMs int64) (c *internalv1.Command) {
-	if !m.Runs(jobID) {
+func Suspension(view *coordinator.View, jobID string, why *holdfastv1.Error, timeMs int64) (c *internalv1.Command) {
+	if !view.Runs(jobID) {
 		return nil
 	}
-	coordinator.ForSubtasks(m.JobRecord(jobID), func(_ *internalv1.Vertex, st *internalv1.Subtask) {
+	coordinator.ForSubtasks(view.JobRecord(jobID), func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		if c == nil && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 				SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_USER, Error: why, TimeMs: timeMs,
@@ -42,7 +42,7 @@ type share struct {
 }
 
 // enforceQuotas proposes to suspend the largest running job of each quota that is exceeded.
-func (d *Driver) enforceQuotas(now time.Time, m *coordinator.Machine) []*internalv1.Command {
+func (d *Driver) enforceQuotas(now time.Time, view *coordinator.View) []*internalv1.Command {
 	if now.Before(d.quotasAt) {
 		return nil
 	}
@@ -50,14 +50,14 @@ func (d *Driver) enforceQuotas(now time.Time, m *coordinator.Machine) []*interna
 	var out []*internalv1.Command
 	for _, r := range []holdfastv1.Resource{holdfastv1.Resource_RESOURCE_LOG_BYTES, holdfastv1.Resource_RESOURCE_STORAGE_BYTES} {
 		var stopped []*internalv1.Job
-		for _, s := range shares(m, r) {
+		for _, s := range shares(view, r) {
 			if s.largest == nil || int64(s.Used-s.held) <= budget.Allowance(int64(min(s.Limit, 1<<62)), int64(s.held), s.suspended) {
 				continue
 			}
 			if slices.ContainsFunc(stopped, func(j *internalv1.Job) bool { return slices.Contains(coordinator.QuotaSubjects(j), s.Subject) }) {
 				continue // the next look knows whether that was enough
 			}
-			if c := Suspension(m, s.largest.JobId, s.exceeded(), now.UnixMilli()); c != nil {
+			if c := Suspension(view, s.largest.JobId, s.exceeded(), now.UnixMilli()); c != nil {
 				out, stopped = append(out, c), append(stopped, s.largest)
 			}
 		}
@@ -66,15 +66,15 @@ func (d *Driver) enforceQuotas(now time.Time, m *coordinator.Machine) []*interna
 }
 
 // shares adds up a resource for each subject that has a limit: jobs first, then users, then the cluster.
-func shares(m *coordinator.Machine, r holdfastv1.Resource) []*share {
+func shares(view *coordinator.View, r holdfastv1.Resource) []*share {
 	var jobs, users, cluster []*share
 	bySubject := map[string]*share{}
-	for j := range m.CountedJobs() {
+	for j := range view.CountedJobs() {
 		used, known := uint64(0), false
 		for i, subject := range coordinator.QuotaSubjects(j) {
 			s := bySubject[subject]
 			if s == nil {
-				limit := m.QuotaLimit(subject, r)
+				limit := view.QuotaLimit(subject, r)
 				if limit == 0 {
 					continue
 				}
@@ -89,7 +89,7 @@ func shares(m *coordinator.Machine, r holdfastv1.Resource) []*share {
 				}
 			}
 			if !known {
-				used, known = m.QuotaUse(j, r), true
+				used, known = view.QuotaUse(j, r), true
 			}
 			s.add(j, used)
 		}
@@ -145,8 +145,8 @@ func sizeText(bytes uint64) string {
 }
 
 // memoryWarnings lists the nodes whose memory budget is nearly used up, mostly by this job.
-func (d *Driver) memoryWarnings(now time.Time, m *coordinator.Machine, jobID string) (all []*holdfastv1.Usage) {
-	for _, n := range m.SortedNodes() {
+func (d *Driver) memoryWarnings(now time.Time, view *coordinator.View, jobID string) (all []*holdfastv1.Usage) {
+	for _, n := range view.SortedNodes() {
 		if w := d.reports[n.NodeId].memory; w.GetJobId() == jobID && d.fresh(now, n.NodeId) {
 			all = append(all, &holdfastv1.Usage{Subject: "node:" + n.Name, Resource: holdfastv1.Resource_RESOURCE_NODE_MEMORY, Used: w.Used, Limit: w.Limit})
 		}

@@ -90,19 +90,19 @@ func (d *Driver) watchProcesses(now time.Time, j *internalv1.Job, b *balance) {
 }
 
 // planMoves plans moves for the checkpoint that is about to begin, and returns the subtasks that move.
-func (d *Driver) planMoves(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) (moving []uint64) {
+func (d *Driver) planMoves(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) (moving []uint64) {
 	b := &t.balance
-	if !m.Has(feature.PlannedMoves) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
-		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || m.CandidateOf(j) != nil {
+	if !view.Has(feature.PlannedMoves) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
+		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || view.CandidateOf(j) != nil {
 		return nil
 	}
 	places := d.places(now, j)
 	if len(b.processes) > 1 && now.Sub(b.joined) >= d.cfg.ScaleUp {
-		shareAmongProcesses(m, j, places, d.staying(now, d.standbys(now, m, j.JobId)))
+		shareAmongProcesses(view, j, places, d.staying(now, d.standbys(now, view, j.JobId)))
 	}
 	p := &plan{checkpoint: j.NextCheckpointId, slots: map[uint64]string{}, to: map[string]*internalv1.Node{}, busy: map[string]bool{}, asked: map[string]int{}}
-	d.returnToAgents(now, m, b, places, p)
-	d.spreadOverNodes(now, m, b, places, p)
+	d.returnToAgents(now, view, b, places, p)
+	d.spreadOverNodes(now, view, b, places, p)
 	for _, x := range places {
 		p.busy[x.Subtask.InstanceId] = false
 		p.slots[x.Subtask.Id], p.busy[x.stream.InstanceId] = x.stream.InstanceId, true
@@ -132,7 +132,7 @@ func (d *Driver) places(now time.Time, j *internalv1.Job) (out []place) {
 
 // shareAmongProcesses gives subtasks to free streams, until no process has two more than one that could take them. It evens out the
 // subtasks of each vertex first, because these have similar amounts of work.
-func shareAmongProcesses(m *coordinator.Machine, j *internalv1.Job, places []place, standbys []standby) {
+func shareAmongProcesses(view *coordinator.View, j *internalv1.Job, places []place, standbys []standby) {
 	type share struct {
 		process string
 		vertex  uint32
@@ -161,7 +161,7 @@ func shareAmongProcesses(m *coordinator.Machine, j *internalv1.Job, places []pla
 					continue
 				}
 				if k := slices.IndexFunc(free[to], func(s standby) bool {
-					return s.Release == x.stream.Release && runs(s, x.SubtaskRef) && mayHost(m, x.SubtaskRef, s)
+					return s.Release == x.stream.Release && runs(s, x.SubtaskRef) && mayHost(view, x.SubtaskRef, s)
 				}); k >= 0 {
 					best, taker, slot, bestGap, bestShareGap = x, to, k, gap, shareGap
 				}
@@ -180,20 +180,20 @@ func shareAmongProcesses(m *coordinator.Machine, j *internalv1.Job, places []pla
 }
 
 // mayGo reports whether a plan may send the stream of a subtask to a node. A stream whose attempt can be resumed needs no plan.
-func (b *balance) mayGo(m *coordinator.Machine, x place, to *internalv1.Node) bool {
+func (b *balance) mayGo(view *coordinator.View, x place, to *internalv1.Node) bool {
 	return x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef) && !b.unreachable[to.NodeId+to.Incarnation] &&
-		mayHost(m, x.SubtaskRef, standby{node: to.NodeId, incarnation: to.Incarnation})
+		mayHost(view, x.SubtaskRef, standby{node: to.NodeId, incarnation: to.Incarnation})
 }
 
 // returnToAgents plans that streams go back to their agents.
-func (d *Driver) returnToAgents(now time.Time, m *coordinator.Machine, b *balance, places []place, p *plan) {
-	allBack := sync.OnceValue(func() bool { return d.allBack(now, m, places[0].Job.JobId) })
+func (d *Driver) returnToAgents(now time.Time, view *coordinator.View, b *balance, places []place, p *plan) {
+	allBack := sync.OnceValue(func() bool { return d.allBack(now, view, places[0].Job.JobId) })
 	for i, x := range places {
 		was := d.agents.beside[x.stream.InstanceId]
 		if was.left.IsZero() {
 			continue
 		}
-		if to := d.agentNamed(now, m, was); to != nil && b.mayGo(m, x, to) && (x.Vertex.Region == 0 || allBack()) {
+		if to := d.agentNamed(now, view, was); to != nil && b.mayGo(view, x, to) && (x.Vertex.Region == 0 || allBack()) {
 			p.to[x.stream.InstanceId], places[i].moves = to, true
 		}
 	}
@@ -201,14 +201,14 @@ func (d *Driver) returnToAgents(now time.Time, m *coordinator.Machine, b *balanc
 
 // spreadOverNodes plans that streams leave nodes that have too many. Once a region pauses for one of its streams, the others move
 // for any gain, so that fewer jobs have to pause.
-func (d *Driver) spreadOverNodes(now time.Time, m *coordinator.Machine, b *balance, places []place, p *plan) {
+func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balance, places []place, p *plan) {
 	if !slices.ContainsFunc(places, func(x place) bool {
 		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
 	}) {
 		return // the usual case, for which the streams of all jobs need not be counted
 	}
-	hosts, room := d.settledHosts(now, m), maxMoves
-	load, _ := d.loads(now, m, hosts)
+	hosts, room := d.settledHosts(now, view), maxMoves
+	load, _ := d.loads(now, view, hosts)
 	for _, t := range d.jobs {
 		if t.balance.plan != nil {
 			room -= len(t.balance.plan.to)
@@ -220,7 +220,7 @@ func (d *Driver) spreadOverNodes(now time.Time, m *coordinator.Machine, b *balan
 	}
 	pauses := map[uint32]bool{}
 	for i, x := range places {
-		open := slices.DeleteFunc(slices.Clone(hosts), func(n *internalv1.Node) bool { return !b.mayGo(m, x, n) })
+		open := slices.DeleteFunc(slices.Clone(hosts), func(n *internalv1.Node) bool { return !b.mayGo(view, x, n) })
 		if len(open) == 0 || p.to[x.stream.InstanceId] != nil || !hasNode(hosts, x.stream.node) {
 			continue
 		}
@@ -253,13 +253,13 @@ func (d *Driver) planOf(job string) *plan {
 }
 
 // plannedMoves asks the streams of a node to move whose subtasks have ended for that.
-func (d *Driver) plannedMoves(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
+func (d *Driver) plannedMoves(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
 	for _, s := range d.reports[node].streams {
 		p := d.planOf(s.JobId)
-		if p == nil || m.JobRecord(s.JobId).GetLatestCompleted() != p.checkpoint {
+		if p == nil || view.JobRecord(s.JobId).GetLatestCompleted() != p.checkpoint {
 			continue
 		}
-		_, holds := m.HeldBy(s.SessionId)
+		_, holds := view.HeldBy(s.SessionId)
 		to := p.to[s.InstanceId]
 		if to == nil || to.NodeId == node || holds {
 			continue
@@ -274,8 +274,8 @@ func (d *Driver) plannedMoves(now time.Time, m *coordinator.Machine, node string
 
 // slotsFor returns the streams that may be given subtasks of a job now, or nil while the job waits for streams to reach their nodes.
 // A node that a stream does not reach in time is not tried again for the job.
-func (d *Driver) slotsFor(now time.Time, m *coordinator.Machine, j *internalv1.Job, b *balance) *slots {
-	free := d.staying(now, d.standbys(now, m, j.JobId))
+func (d *Driver) slotsFor(now time.Time, view *coordinator.View, j *internalv1.Job, b *balance) *slots {
+	free := d.staying(now, d.standbys(now, view, j.JobId))
 	p := b.plan
 	if p == nil || p.since.IsZero() {
 		return newSlots(free)

@@ -18,11 +18,11 @@ import (
 
 // enoughAt reports whether a job will have a slot for each subtask at another parallelism, once its processes have joined that. One
 // without any process waits for them at the new one as it does at the old.
-func (d *Driver) enoughAt(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
-	return len(d.missingAt(now, m, old, next)) == 0
+func (d *Driver) enoughAt(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
+	return len(d.missingAt(now, view, old, next)) == 0
 }
 
-func (d *Driver) missingAt(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) []coordinator.SubtaskRef {
+func (d *Driver) missingAt(now time.Time, view *coordinator.View, old, next *internalv1.Job) []coordinator.SubtaskRef {
 	offers := d.offers(now, old, next)
 	if len(offers) == 0 {
 		return nil
@@ -31,7 +31,7 @@ func (d *Driver) missingAt(now time.Time, m *coordinator.Machine, old, next *int
 	coordinator.ForSubtasks(next, func(v *internalv1.Vertex, st *internalv1.Subtask) {
 		want = append(want, coordinator.SubtaskRef{Job: next, Vertex: v, Subtask: st})
 	})
-	_, missing := newSlots(offers).pick(m, want)
+	_, missing := newSlots(offers).pick(view, want)
 	return missing
 }
 
@@ -71,14 +71,14 @@ func slotsOf(streams []standby, had, need int) int {
 }
 
 // ShortOf returns how many slots a job's processes lack for the given overrides, and how many slots the job needs.
-func (d *Driver) ShortOf(now time.Time, m *coordinator.Machine, jobID string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
-	old := m.JobRecord(jobID)
+func (d *Driver) ShortOf(now time.Time, view *coordinator.View, jobID string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
+	old := view.JobRecord(jobID)
 	if old == nil {
 		return 0, 0
 	}
 	spec := coordinator.ScaledSpec(coordinator.Declared(old.Spec, old.Overrides), overrides)
-	next := &internalv1.Job{Spec: spec, Vertices: coordinator.BuildVertices(spec, m.ClusterVersion())}
-	return len(d.missingAt(now, m, old, next)), coordinator.CountSubtasks(next)
+	next := &internalv1.Job{Spec: spec, Vertices: coordinator.BuildVertices(spec, view.ClusterVersion())}
+	return len(d.missingAt(now, view, old, next)), coordinator.CountSubtasks(next)
 }
 
 // Operators whose program leaves their parallelism to the cluster have as many subtasks as the processes of the job have slots. It
@@ -91,16 +91,16 @@ type fit struct {
 }
 
 // autoscale proposes to rescale a job whose processes have had slots for another parallelism for long enough.
-func (d *Driver) autoscale(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
+func (d *Driver) autoscale(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	if !t.mayScale {
 		return nil
 	}
 	is := autoParallelism(j)
-	if is == 0 || !m.Has(feature.LiveRescale) || j.Locked || j.Stopping || m.CandidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
+	if is == 0 || !view.Has(feature.LiveRescale) || j.Locked || j.Stopping || view.CandidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
 		t.fits = fit{}
 		return nil
 	}
-	to := d.fitting(now, m, j)
+	to := d.fitting(now, view, j)
 	wait := d.cfg.ScaleUp
 	if to < is {
 		wait = d.cfg.ScaleDown
@@ -164,7 +164,7 @@ func autoOverrides(j *internalv1.Job, parallelism uint32) (out []*holdfastv1.Par
 
 // fitting returns the highest parallelism that the slots of a job's processes and its quotas allow; 0: it has no process. One without a number of
 // its own has one for each chain, so that the parallelism is the number of processes.
-func (d *Driver) fitting(now time.Time, m *coordinator.Machine, j *internalv1.Job) uint32 {
+func (d *Driver) fitting(now time.Time, view *coordinator.View, j *internalv1.Job) uint32 {
 	fixed, processes := 0, map[string]int{}
 	for _, r := range d.reports {
 		if now.Sub(r.at) > d.cfg.NodeSilence {
@@ -189,8 +189,8 @@ func (d *Driver) fitting(now time.Time, m *coordinator.Machine, j *internalv1.Jo
 	most := slices.MaxFunc(j.Spec.Operators, func(a, b *holdfastv1.Operator) int { return int(a.MaxParallelism) - int(b.MaxParallelism) }).MaxParallelism
 	for p := min(most, uint32(fixed+open)); p > 1; p-- {
 		spec := coordinator.ScaledSpec(coordinator.Declared(j.Spec, j.Overrides), autoOverrides(j, p))
-		next := &internalv1.Job{Spec: spec, Vertices: coordinator.BuildVertices(spec, m.ClusterVersion())}
-		if coordinator.CheckGraph(spec, m.ClusterVersion()) == nil && coordinator.CountSubtasks(next) <= fixed+open*len(next.Vertices) && m.AdmitSubtasks(next, j) == nil {
+		next := &internalv1.Job{Spec: spec, Vertices: coordinator.BuildVertices(spec, view.ClusterVersion())}
+		if coordinator.CheckGraph(spec, view.ClusterVersion()) == nil && coordinator.CountSubtasks(next) <= fixed+open*len(next.Vertices) && view.AdmitSubtasks(next, j) == nil {
 			return p
 		}
 	}

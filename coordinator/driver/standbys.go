@@ -15,10 +15,10 @@ import (
 // heard of, by node and session. A slot has one subtask at most, so other
 // streams of an instance that runs one are no standbys: they are what a dead
 // host reported last, or what has not resumed yet.
-func (d *Driver) standbys(now time.Time, m *coordinator.Machine, jobID string) []standby {
+func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) []standby {
 	var out []standby
 	running := map[string]bool{}
-	if j := m.JobRecord(jobID); j != nil {
+	if j := view.JobRecord(jobID); j != nil {
 		coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 			if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 				running[st.InstanceId] = true
@@ -30,7 +30,7 @@ func (d *Driver) standbys(now time.Time, m *coordinator.Machine, jobID string) [
 			continue
 		}
 		for _, s := range r.byJob[jobID] {
-			_, busy := m.HeldBy(s.SessionId)
+			_, busy := view.HeldBy(s.SessionId)
 			if !busy && !running[s.InstanceId] && !d.exited(s.ProcessId) {
 				out = append(out, standby{node, r.incarnation, s, false})
 			}
@@ -87,12 +87,12 @@ func (s *slots) before(x, y standby) bool {
 }
 
 // pick matches subtasks with streams: first the slot that had it or is planned for it, then the best one. missing are those that find none.
-func (s *slots) pick(m *coordinator.Machine, want []coordinator.SubtaskRef) (out []*internalv1.AssignTarget, missing []coordinator.SubtaskRef) {
+func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out []*internalv1.AssignTarget, missing []coordinator.SubtaskRef) {
 	var matches []match
 	for _, w := range want {
 		best := -1
 		for i, x := range s.free {
-			if !runs(x, w) || !mayHost(m, w, x) {
+			if !runs(x, w) || !mayHost(view, w, x) {
 				continue
 			}
 			if x.InstanceId == cmp.Or(w.Subtask.InstanceId, s.planned[w.Subtask.Id]) && !x.outdated {
@@ -113,7 +113,7 @@ func (s *slots) pick(m *coordinator.Machine, want []coordinator.SubtaskRef) (out
 		matches = append(matches, match{w, x})
 	}
 	if len(missing) == 0 && s.planned == nil {
-		s.nearFiles(m, matches)
+		s.nearFiles(view, matches)
 	}
 	for _, pair := range matches {
 		w, x := pair.want, pair.slot
@@ -132,11 +132,11 @@ func runs(s standby, w coordinator.SubtaskRef) bool {
 }
 
 // mayHost reports whether the state of a subtask can be where a stream is.
-func mayHost(m *coordinator.Machine, w coordinator.SubtaskRef, s standby) bool {
+func mayHost(view *coordinator.View, w coordinator.SubtaskRef, s standby) bool {
 	if !coordinator.OnHost(w.Job) {
 		return true
 	}
-	n := m.NodeRecord(s.node)
+	n := view.NodeRecord(s.node)
 	return n != nil && n.Incarnation == s.incarnation && slices.Contains(n.StateBackends, w.Job.Spec.StateBackend.Name) &&
 		(!coordinator.HasHome(w.Job) || coordinator.IsHome(w.Subtask, s.node, s.incarnation))
 }

@@ -42,27 +42,27 @@ type spread struct {
 // Moves returns the streams of a node that should move, so that all nodes have about equally many working streams and
 // standbys. It waits until the set of nodes has been stable for the session timeout, or streams would move repeatedly during
 // a rolling restart.
-func (d *Driver) Moves(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
-	out = d.plannedMoves(now, m, node)
-	hosts := d.settledHosts(now, m)
+func (d *Driver) Moves(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
+	out = d.plannedMoves(now, view, node)
+	hosts := d.settledHosts(now, view)
 	if !hasNode(hosts, node) || now.Sub(d.spread.looked[node]) < movesEvery {
 		return out
 	}
 	d.spread.looked[node] = now
-	running, standby := d.loads(now, m, hosts)
+	running, standby := d.loads(now, view, hosts)
 	displaced := displacedSubtasks{}
 	for _, s := range d.reports[node].streams {
 		load := standby
-		if _, holds := m.HeldBy(s.SessionId); holds {
+		if _, holds := view.HeldBy(s.SessionId); holds {
 			load = running
-		} else if to := nearestHost(m, displaced.of(m, s, node), hosts); to != nil {
-			if to.NodeId != node && d.movable(m, node, s) {
+		} else if to := nearestHost(view, displaced.of(view, s, node), hosts); to != nil {
+			if to.NodeId != node && d.movable(view, node, s) {
 				out = append(out, d.AskToMove(now, s, to))
 			}
 			continue
 		}
 		to := leastLoaded(hosts, load)
-		if len(out) >= maxMoves || load[node]-load[to.NodeId] <= slack(load, len(hosts)) || !d.movable(m, node, s) {
+		if len(out) >= maxMoves || load[node]-load[to.NodeId] <= slack(load, len(hosts)) || !d.movable(view, node, s) {
 			continue
 		}
 		load[node]--
@@ -88,8 +88,8 @@ func hasNode(nodes []*internalv1.Node, id string) bool {
 
 // settledHosts lists the nodes that streams may go to; none while they have changed lately. The streams of agents stay: who
 // connects to one wants its state there.
-func (d *Driver) settledHosts(now time.Time, m *coordinator.Machine) []*internalv1.Node {
-	hosts := slices.DeleteFunc(d.publisherNodes(now, m), func(n *internalv1.Node) bool {
+func (d *Driver) settledHosts(now time.Time, view *coordinator.View) []*internalv1.Node {
+	hosts := slices.DeleteFunc(d.publisherNodes(now, view), func(n *internalv1.Node) bool {
 		return n.Agent || d.reports[n.NodeId].draining || n.ClientAddress == ""
 	})
 	var names strings.Builder
@@ -108,7 +108,7 @@ func (d *Driver) settledHosts(now time.Time, m *coordinator.Machine) []*internal
 
 // loads counts the streams of each node that run a subtask, and those that do not, as if those that were just asked to
 // go, or are planned to, had gone.
-func (d *Driver) loads(now time.Time, m *coordinator.Machine, hosts []*internalv1.Node) (running, standby map[string]int) {
+func (d *Driver) loads(now time.Time, view *coordinator.View, hosts []*internalv1.Node) (running, standby map[string]int) {
 	for id, a := range d.spread.asked {
 		if now.Sub(a.at) > stayTime {
 			delete(d.spread.asked, id)
@@ -118,7 +118,7 @@ func (d *Driver) loads(now time.Time, m *coordinator.Machine, hosts []*internalv
 	for _, n := range hosts {
 		for _, s := range d.reports[n.NodeId].streams {
 			at := n.NodeId
-			_, holds := m.HeldBy(s.SessionId)
+			_, holds := view.HeldBy(s.SessionId)
 			if a, ok := d.spread.asked[s.InstanceId]; ok && now.Sub(a.at) < moveTime {
 				at = a.to
 			}
@@ -174,12 +174,12 @@ func (d *Driver) graceOf(now time.Time, ref coordinator.SubtaskRef) time.Duratio
 }
 
 // movable reports whether a stream may be asked to go at any time: it has no attempt, or one that its next stream resumes.
-func (d *Driver) movable(m *coordinator.Machine, node string, s *internalv1.OperatorStream) bool {
-	j := m.JobRecord(s.JobId)
+func (d *Driver) movable(view *coordinator.View, node string, s *internalv1.OperatorStream) bool {
+	j := view.JobRecord(s.JobId)
 	if a, before := d.spread.asked[s.InstanceId]; before && a.to != node || !s.AcceptsMoves || s.EndOfInputToken != 0 ||
 		j == nil || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Stopping || coordinator.HasHome(j) || d.planOf(j.JobId) != nil {
 		return false
 	}
-	id, holds := m.HeldBy(s.SessionId)
-	return !holds || coordinator.Resumable(m.SubtaskRecord(id))
+	id, holds := view.HeldBy(s.SessionId)
+	return !holds || coordinator.Resumable(view.SubtaskRecord(id))
 }

@@ -135,7 +135,7 @@ func (g *Guard) find(ctx context.Context, job string) (name string, known bool, 
 }
 
 func (g *Guard) nameOf(job string) (name string, known bool) {
-	g.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name, known = m.NameOf(job) })
+	g.node.Read(func(view *coordinator.View, _ *keyed.Store) { name, known = view.NameOf(job) })
 	return name, known
 }
 

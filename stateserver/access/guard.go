@@ -144,7 +144,7 @@ func (g *Guard) Allows(id Identity, role Role, job string) bool {
 
 // rules are those that this node has applied.
 func (g *Guard) rules() (r *holdfastv1.Rules) {
-	g.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { r = m.Rules() })
+	g.node.Read(func(view *coordinator.View, _ *keyed.Store) { r = view.Rules() })
 	return r
 }
 

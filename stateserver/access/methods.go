@@ -173,7 +173,7 @@ func redirection(ctx context.Context, c *caller, request any) *holdfastv1.Error 
 func processExit(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	var jobs []string
 	if id := request.(*holdfastv1.ReportProcessExitRequest).ProcessId; id != "" {
-		c.guard.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { jobs = m.JobsOfProcess(id) })
+		c.guard.node.Read(func(view *coordinator.View, _ *keyed.Store) { jobs = view.JobsOfProcess(id) })
 	}
 	for _, job := range slices.Compact(jobs) {
 		if e := c.require(ctx, need{role: RunJobs, job: job}); e != nil {

@@ -139,10 +139,10 @@ func (s *service) locksOut(id Identity, before, next *holdfastv1.Rules, force bo
 // secretsInUse warns of jobs whose programs will be refused when they start next.
 func (s *service) secretsInUse(r *holdfastv1.Rules) (warnings []string) {
 	var specs []*holdfastv1.JobSpec
-	s.g.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, j := range m.Summaries() {
+	s.g.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, j := range view.Summaries() {
 			if !coordinator.Ended(j.Status) {
-				specs = append(specs, m.Describe(j.JobId).GetSpec())
+				specs = append(specs, view.Describe(j.JobId).GetSpec())
 			}
 		}
 	})

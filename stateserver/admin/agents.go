@@ -50,8 +50,8 @@ func (s *Services) RemoveAgent(ctx context.Context, id string) error {
 
 // getsVote reports whether a member without a vote was added to get one: it has registered as no agent.
 func (s *Services) getsVote(id string) (yes bool) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		n := m.NodeOf(id)
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		n := view.NodeOf(id)
 		yes = n != nil && !n.Agent
 	})
 	return yes

@@ -46,7 +46,7 @@ func (c *clusterService) Describe(context.Context, *holdfastv1.ClusterServiceDes
 func (c *clusterService) member(m raftstore.Member, leader string) *holdfastv1.Member {
 	out := &holdfastv1.Member{NodeId: m.ID, Name: m.Name, PeerAddress: m.Address, Voter: m.Voter, Leader: m.ID == leader}
 	var n *internalv1.Node
-	c.s.node.Read(func(machine *coordinator.Machine, _ *keyed.Store) { n = machine.NodeOf(m.ID) })
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { n = view.NodeOf(m.ID) })
 	if n != nil {
 		out.Name, out.ClientAddress, out.Version = n.Name, n.ClientAddress, n.Version
 		out.MinClusterVersion, out.MaxClusterVersion, out.Agent = n.MinClusterVersion, n.MaxClusterVersion, n.Agent

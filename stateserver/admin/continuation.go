@@ -26,9 +26,9 @@ func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.Jo
 	}
 	var id string
 	var has []*coordinator.Snapshot
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		if id, e = m.JobID(from.Job); e == nil {
-			has, e = m.ToContinue(id, from.CheckpointId)
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if id, e = view.JobID(from.Job); e == nil {
+			has, e = view.ToContinue(id, from.CheckpointId)
 		}
 	})
 	if e != nil {
@@ -51,8 +51,8 @@ func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.Jo
 // withKeyTypes returns the specification of a job, with the types that its keys have had where it does not say them.
 func (s *Services) withKeyTypes(d *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	spec := proto.CloneOf(d.GetSpec())
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, k := range m.KeyTypesOf(d.GetSummary().GetJobId()) {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, k := range view.KeyTypesOf(d.GetSummary().GetJobId()) {
 			for _, o := range spec.Operators {
 				if o.Uid == k.OperatorUid && coordinator.DeclaredKeyType(o) == "" && len(o.Inputs) > 0 {
 					o.Inputs[0].KeyType = k.Type
@@ -84,7 +84,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 		return e
 	}
 	continues := ""
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { continues = m.WouldContinue(c) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { continues = view.WouldContinue(c) })
 	if continues == "" {
 		return nil
 	}
@@ -101,8 +101,8 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 
 // beginning returns notes that tell the program which state and source positions its new job starts from.
 func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		if note := m.BeginningOf(r.JobId); note != "" && !r.Joined {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if note := view.BeginningOf(r.JobId); note != "" && !r.Joined {
 			notes = append(notes, note)
 		}
 	})
@@ -113,7 +113,7 @@ func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 // of its name, or nil.
 func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before *holdfastv1.JobSpec) (warnings []string) {
 	empty := false
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { empty = m.StartsEmpty(jobID) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { empty = view.StartsEmpty(jobID) })
 	for _, o := range spec.Operators {
 		if !empty || len(o.Sink.GetTopics()) == 0 || o.Sink.Managed || jobview.IsDeadLetterSink(o) {
 			continue
@@ -150,8 +150,8 @@ func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 
 // keptUntil returns when the state of a job goes that has ended, 0 if it has none.
 func (s *Services) keptUntil(job string) (ms int64) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		if ended, kept := m.KeptState(job); kept && s.cfg.KeepState > 0 {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if ended, kept := view.KeptState(job); kept && s.cfg.KeepState > 0 {
 			ms = ended + s.cfg.KeepState.Milliseconds()
 		}
 	})

@@ -48,9 +48,9 @@ func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec
 	} else if status.Code(err) != codes.NotFound {
 		return err
 	}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		lacks := slices.ContainsFunc(m.SortedNodes(), func(n *internalv1.Node) bool { return !slices.Contains(n.StateBackends, coordinator.RocksDBBackend) })
-		jobspec.ChooseBackend(spec, r.Spec, predecessor(m, r, &internalv1.Restore{From: r.Restore}), !lacks)
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		lacks := slices.ContainsFunc(view.SortedNodes(), func(n *internalv1.Node) bool { return !slices.Contains(n.StateBackends, coordinator.RocksDBBackend) })
+		jobspec.ChooseBackend(spec, r.Spec, predecessor(view, r, &internalv1.Restore{From: r.Restore}), !lacks)
 	})
 	return nil
 }
@@ -63,14 +63,14 @@ func (s *Services) inheritKeyGroups(spec, submitted *holdfastv1.JobSpec, from *s
 }
 
 // predecessor returns the specification of the last job of the submitted name, if a new job would take its state. Otherwise it returns nil.
-func predecessor(m *coordinator.Machine, r *holdfastv1.SubmitRequest, restore *internalv1.Restore) *holdfastv1.JobSpec {
-	id, unknown := m.JobID(r.Spec.Name)
+func predecessor(view *coordinator.View, r *holdfastv1.SubmitRequest, restore *internalv1.Restore) *holdfastv1.JobSpec {
+	id, unknown := view.JobID(r.Spec.Name)
 	if unknown != nil || r.Fresh {
 		return nil
 	}
-	d := m.Describe(id)
+	d := view.Describe(id)
 	if coordinator.Ended(d.GetSummary().GetStatus()) &&
-		m.WouldContinue(&internalv1.SubmitJob{Spec: r.Spec, SubmissionId: r.SubmissionId, Release: r.Release, Restore: restore}) == "" {
+		view.WouldContinue(&internalv1.SubmitJob{Spec: r.Spec, SubmissionId: r.SubmissionId, Release: r.Release, Restore: restore}) == "" {
 		return nil
 	}
 	return d.GetSpec()
@@ -78,7 +78,7 @@ func predecessor(m *coordinator.Machine, r *holdfastv1.SubmitRequest, restore *i
 
 // knownVersion returns spec with the defaults of the newest generation that runs the same program, or nil if there is none. So a process
 // still joins its job after the defaults have changed, by an upgrade or in the nodes' configuration.
-func knownVersion(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, last *holdfastv1.JobDescription) *holdfastv1.JobSpec {
+func knownVersion(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, last *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	ids := []string{last.Summary.JobId}
 	if !coordinator.Ended(last.Summary.Status) {
 		for _, g := range last.Generations {
@@ -88,7 +88,7 @@ func knownVersion(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv
 		return nil // only a process of its own run joins a job that has ended
 	}
 	for _, id := range slices.Backward(ids) {
-		d := m.Describe(id)
+		d := view.Describe(id)
 		release := d.GetSummary().GetRelease()
 		if d == nil || release != r.Release && release != "" && r.Release != "" {
 			continue

@@ -101,9 +101,9 @@ func (s *Services) askDirectories(ctx context.Context, url, mark string) *holdfa
 
 // goesOn reports whether a job of this name is there to be joined.
 func (s *Services) goesOn(name string) (there bool) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		id, e := m.JobID(name)
-		st, _, ok := m.JobStatusOf(id)
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		id, e := view.JobID(name)
+		st, _, ok := view.JobStatusOf(id)
 		there = e == nil && ok && !coordinator.Ended(st)
 	})
 	return there

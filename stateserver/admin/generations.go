@@ -77,7 +77,7 @@ func (j *jobService) Rollback(ctx context.Context, r *holdfastv1.RollbackRequest
 		return nil, err
 	}
 	out := &holdfastv1.RollbackResponse{JobId: res.JobId}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { out.Generation, _ = m.GenerationOf(res.JobId) })
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { out.Generation, _ = view.GenerationOf(res.JobId) })
 	return out, nil
 }
 
@@ -123,6 +123,6 @@ func (j *jobService) Lock(ctx context.Context, r *holdfastv1.LockRequest) (*hold
 		return nil, err
 	}
 	out := &holdfastv1.LockResponse{}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { out.Generation, _ = m.GenerationOf(res.JobId) })
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { out.Generation, _ = view.GenerationOf(res.JobId) })
 	return out, nil
 }

@@ -15,14 +15,14 @@ import (
 func (j *jobService) ReadHistory(_ context.Context, r *holdfastv1.ReadHistoryRequest) (*holdfastv1.ReadHistoryResponse, error) {
 	out := &holdfastv1.ReadHistoryResponse{StepMs: uint32(history.Step.Milliseconds())}
 	var e *holdfastv1.Error
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		var id string
-		if id, e = m.JobID(r.Job); e != nil {
+		if id, e = view.JobID(r.Job); e != nil {
 			return
 		}
-		out.Samples = j.s.cfg.History.Samples(m.JobName(id))
-		out.Events = history.Timeline(m.RecordsNamed(m.JobName(id)), out.Samples)
-		if ended := m.JobRecord(id).EndedMs; ended != 0 { // the rest belongs to its successors
+		out.Samples = j.s.cfg.History.Samples(view.JobName(id))
+		out.Events = history.Timeline(view.RecordsNamed(view.JobName(id)), out.Samples)
+		if ended := view.JobRecord(id).EndedMs; ended != 0 { // the rest belongs to its successors
 			out.Samples = slices.DeleteFunc(out.Samples, func(s *holdfastv1.JobSample) bool { return s.TimeMs > ended })
 			out.Events = slices.DeleteFunc(out.Events, func(x *holdfastv1.JobEvent) bool { return x.TimeMs > ended })
 		}

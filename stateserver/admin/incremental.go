@@ -12,19 +12,19 @@ import (
 //
 // A release that the job already has keeps its setting. Otherwise its processes would count as a new version
 // when they reconnect after an upgrade of the nodes or of the client library.
-func incrementalByDefault(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
-	if !m.Has(feature.IncrementalFiles) {
+func incrementalByDefault(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
+	if !view.Has(feature.IncrementalFiles) {
 		return false // as nodes of the release before decide
 	}
 	backend := spec.GetStateBackend().GetName()
 	if backend == coordinator.MemoryBackend || spec.Checkpoint.IntervalMs == 0 || spec.Checkpoint.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return false
 	}
-	id, unknown := m.JobID(spec.Name)
+	id, unknown := view.JobID(spec.Name)
 	if unknown != nil {
 		return true
 	}
-	d := m.Describe(id)
+	d := view.Describe(id)
 	if coordinator.Ended(d.GetSummary().GetStatus()) && !r.StandsBy {
 		return true
 	}
@@ -32,7 +32,7 @@ func incrementalByDefault(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *h
 		if g.Release != r.Release && g.Release != "" && r.Release != "" {
 			continue
 		}
-		if was := m.Describe(g.JobId).GetSpec(); was.GetStateBackend().GetName() == backend {
+		if was := view.Describe(g.JobId).GetSpec(); was.GetStateBackend().GetName() == backend {
 			return was.GetCheckpoint().GetIncremental()
 		}
 	}

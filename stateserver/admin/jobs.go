@@ -138,7 +138,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	var before *holdfastv1.JobSpec
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { spec, before, e = settleSpec(m, spec, r, restore, was) })
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		spec, before, e = settleSpec(view, spec, r, restore, was)
+	})
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -153,14 +155,14 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	}
 	out := &holdfastv1.SubmitResponse{JobId: res.JobId, Joined: res.Joined, Spec: spec, Warnings: append(warnings, kept...), Notes: j.s.beginning(res)}
 	sameRun := false
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		out.Generation, out.ReplacesGeneration = m.GenerationOf(res.JobId)
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		out.Generation, out.ReplacesGeneration = view.GenerationOf(res.JobId)
 		if !res.Joined {
-			out.Warnings = append(out.Warnings, m.RepeatedOutput(res.JobId)...)
+			out.Warnings = append(out.Warnings, view.RepeatedOutput(res.JobId)...)
 		}
-		d := m.Describe(res.JobId)
+		d := view.Describe(res.JobId)
 		sameRun = d.GetSummary().GetSubmissionId() == r.SubmissionId
-		out.Streams = ownStreams(d) + uint32(m.StreamsOf(res.JobId)-len(d.GetSubtasks()))
+		out.Streams = ownStreams(d) + uint32(view.StreamsOf(res.JobId)-len(d.GetSubtasks()))
 	})
 	if !res.Joined {
 		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, res.JobId, spec, before)...)
@@ -181,31 +183,31 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 
 // settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. was are the operators of the
 // snapshot that the submission names, if any.
-func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
+func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	if r.DefaultIncremental && spec.Checkpoint != nil {
-		spec.Checkpoint.Incremental = incrementalByDefault(m, spec, r)
+		spec.Checkpoint.Incremental = incrementalByDefault(view, spec, r)
 	}
-	id, unknown := m.JobID(spec.Name)
+	id, unknown := view.JobID(spec.Name)
 	if unknown != nil {
 		jobspec.DropUnrestored(spec, was, r.DroppedStates)
 		return spec, nil, nil
 	}
-	d := m.Describe(id)
+	d := view.Describe(id)
 	alive := !coordinator.Ended(d.GetSummary().GetStatus())
 	if before = d.GetSpec(); alive || was == nil {
 		was = before.GetOperators()
 	}
 	jobspec.DropUnrestored(spec, was, r.DroppedStates)
-	jobspec.KeepKeyTypes(spec, before, m.KeyTypesOf(id))
-	if m.Has(feature.AutoBackend) {
-		if known := knownVersion(m, spec, r, d); known != nil {
+	jobspec.KeepKeyTypes(spec, before, view.KeyTypesOf(id))
+	if view.Has(feature.AutoBackend) {
+		if known := knownVersion(view, spec, r, d); known != nil {
 			return known, before, nil
 		}
-		if predecessor(m, r, restore) != nil {
+		if predecessor(view, r, restore) != nil {
 			jobspec.InheritKeyGroups(spec, r.Spec, before.Operators)
 		}
 	}
-	if m.Has(feature.LiveRescale) && alive && !r.Fresh {
+	if view.Has(feature.LiveRescale) && alive && !r.Fresh {
 		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
 	}
 	if alive && d.GetSummary().GetRelease() == r.Release {
@@ -251,10 +253,10 @@ func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.Jo
 // List implements holdfastv1.JobService.
 func (j *jobService) List(context.Context, *holdfastv1.ListRequest) (*holdfastv1.ListResponse, error) {
 	out := &holdfastv1.ListResponse{}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		out.Jobs = m.Summaries()
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		out.Jobs = view.Summaries()
 		for _, s := range out.Jobs {
-			j.s.cfg.DescribeFlow(m, &holdfastv1.JobDescription{Summary: s})
+			j.s.cfg.DescribeFlow(view, &holdfastv1.JobDescription{Summary: s})
 			j.s.cfg.History.Summarize(s, j.s.node.Now())
 		}
 	})
@@ -268,26 +270,28 @@ func (j *jobService) Describe(_ context.Context, r *holdfastv1.DescribeRequest) 
 		return nil, failure.Status(e)
 	}
 	// Watch leaves this out: it would add up all jobs at each change of one.
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { d.Usage = append(m.UsageOf(d.Summary.JobId), d.Usage...) })
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		d.Usage = append(view.UsageOf(d.Summary.JobId), d.Usage...)
+	})
 	return &holdfastv1.DescribeResponse{Job: d}, nil
 }
 
 func (j *jobService) describe(job string) (d *holdfastv1.JobDescription, e *holdfastv1.Error) {
-	j.s.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
+	j.s.node.Read(func(view *coordinator.View, k *keyed.Store) {
 		var id string
-		if id, e = m.JobID(job); e != nil {
+		if id, e = view.JobID(job); e != nil {
 			return
 		}
-		d = m.Describe(id)
-		m.StateSizes(id, d, func(subtask uint64, state uint32) (int64, int64) {
+		d = view.Describe(id)
+		view.StateSizes(id, d, func(subtask uint64, state uint32) (int64, int64) {
 			bytes, entries, err := k.LiveBytes(subtask, state, j.s.node.Now().UnixMilli()) // an idle job removes nothing that has expired
 			if err != nil {
 				return 0, 0 // no state yet
 			}
 			return bytes, entries
 		})
-		d.StandbySlots, d.WaitsFor = uint32(j.s.cfg.StandbySlots(m, id)), j.s.cfg.Missing(m, id)
-		j.s.cfg.DescribeFlow(m, d)
+		d.StandbySlots, d.WaitsFor = uint32(j.s.cfg.StandbySlots(view, id)), j.s.cfg.Missing(view, id)
+		j.s.cfg.DescribeFlow(view, d)
 	})
 	return d, e
 }
@@ -366,11 +370,11 @@ func (j *jobService) TriggerCheckpoint(ctx context.Context, r *holdfastv1.Trigge
 func (j *jobService) ListCheckpoints(_ context.Context, r *holdfastv1.ListCheckpointsRequest) (*holdfastv1.ListCheckpointsResponse, error) {
 	out := &holdfastv1.ListCheckpointsResponse{}
 	var e *holdfastv1.Error
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		var id string
-		if id, e = m.JobID(r.Job); e == nil {
-			out.Checkpoints, out.Counts = m.Checkpoints(id)
-			out.Summary = m.CheckpointSummary(id)
+		if id, e = view.JobID(r.Job); e == nil {
+			out.Checkpoints, out.Counts = view.Checkpoints(id)
+			out.Summary = view.CheckpointSummary(id)
 		}
 	})
 	if e != nil {
@@ -383,10 +387,10 @@ func (j *jobService) ListCheckpoints(_ context.Context, r *holdfastv1.ListCheckp
 func (j *jobService) DescribeCheckpoint(_ context.Context, r *holdfastv1.DescribeCheckpointRequest) (*holdfastv1.DescribeCheckpointResponse, error) {
 	var out *holdfastv1.DescribeCheckpointResponse
 	var e *holdfastv1.Error
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		var id string
-		if id, e = m.JobID(r.Job); e == nil {
-			out, e = m.DescribeCheckpoint(id, r.CheckpointId)
+		if id, e = view.JobID(r.Job); e == nil {
+			out, e = view.DescribeCheckpoint(id, r.CheckpointId)
 		}
 	})
 	if e != nil {

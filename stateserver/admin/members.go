@@ -223,7 +223,7 @@ func (s *Services) transfer(ctx context.Context, target string) error {
 }
 
 func (c *clusterService) nameOf(id string) (name string) {
-	c.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name = m.NodeOf(id).GetName() })
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { name = view.NodeOf(id).GetName() })
 	if name != "" {
 		return name
 	}
@@ -271,7 +271,7 @@ func (s *Services) strangers() []string {
 		member[m.ID] = true
 	}
 	var recorded []string
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { recorded = m.Nodes() })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { recorded = view.Nodes() })
 	return slices.DeleteFunc(slices.Clone(recorded), func(id string) bool { return member[id] })
 }
 

@@ -115,10 +115,10 @@ func (t *stateService) operatorState(ctx context.Context, sel *holdfastv1.StateS
 	var d *holdfastv1.OperatorStateDescriptor
 	var snap *coordinator.Snapshot
 	var e *holdfastv1.Error
-	t.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	t.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		var job string
-		if job, d, e = m.OperatorStateOf(sel); d != nil && e == nil {
-			snap, _ = m.SnapshotOf(job, sel.CheckpointId)
+		if job, d, e = view.OperatorStateOf(sel); d != nil && e == nil {
+			snap, _ = view.SnapshotOf(job, sel.CheckpointId)
 		}
 	})
 	switch {

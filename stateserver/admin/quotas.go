@@ -15,7 +15,7 @@ import (
 // ListQuotas implements holdfastv1.ClusterService.
 func (c *clusterService) ListQuotas(context.Context, *holdfastv1.ListQuotasRequest) (*holdfastv1.ListQuotasResponse, error) {
 	out := &holdfastv1.ListQuotasResponse{}
-	c.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { out.Quotas, out.Usage = m.Quotas(), m.Usage() })
+	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { out.Quotas, out.Usage = view.Quotas(), view.Usage() })
 	return out, nil
 }
 

@@ -41,17 +41,17 @@ func (j *jobService) Rescale(ctx context.Context, r *holdfastv1.RescaleRequest) 
 
 // planRescale finds out what a rescale changes, and whether the job can have it.
 func (j *jobService) planRescale(r *holdfastv1.RescaleRequest) (c *internalv1.RescaleJob, out *holdfastv1.RescaleResponse, e *holdfastv1.Error) {
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		var id string
-		if id, e = m.JobID(r.Job); e != nil {
+		if id, e = view.JobID(r.Job); e != nil {
 			return
 		}
-		d := m.Describe(id)
+		d := view.Describe(id)
 		if coordinator.Ended(d.Summary.Status) {
 			c, out = &internalv1.RescaleJob{JobId: id}, &holdfastv1.RescaleResponse{}
 			return // the log says so
 		}
-		running := jobspec.Running{Spec: d.Spec, Overrides: d.ParallelismOverrides, Own: m.OwnParallelism(id), Splits: map[string]uint32{}}
+		running := jobspec.Running{Spec: d.Spec, Overrides: d.ParallelismOverrides, Own: view.OwnParallelism(id), Splits: map[string]uint32{}}
 		for _, s := range d.Subtasks {
 			running.Splits[s.OperatorUid] += s.Splits
 		}
@@ -59,7 +59,7 @@ func (j *jobService) planRescale(r *holdfastv1.RescaleRequest) (c *internalv1.Re
 		if c.Overrides, e = jobspec.Rescale(running, r.OperatorUid, r.Parallelism); e != nil {
 			return
 		}
-		if missing, all := j.s.cfg.ShortOf(m, id, c.Overrides); missing > 0 {
+		if missing, all := j.s.cfg.ShortOf(view, id, c.Overrides); missing > 0 {
 			e = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NOT_ENOUGH_SLOTS, fmt.Sprintf(
 				"job %q needs %d slots for that, and %d are missing: start more processes of the program, or give each more (HOLDFAST_TASK_SLOTS)", d.Spec.Name, all, missing),
 				"missing", fmt.Sprint(missing))

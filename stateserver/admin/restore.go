@@ -147,7 +147,7 @@ func (s *Services) dispose(ctx context.Context, path string) (uint32, *holdfastv
 	if e != nil {
 		return 0, e
 	}
-	s.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { e = c.SnapshotNeeded(path, owner) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { e = view.SnapshotNeeded(path, owner) })
 	if e != nil {
 		return 0, e
 	}

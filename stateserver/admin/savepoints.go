@@ -124,8 +124,8 @@ func (j *jobService) beginSavepoint(ctx context.Context, job string, c *internal
 // begunSavepoint answers who asked for a savepoint at a time: one of an older checkpoint has its age.
 func (j *jobService) begunSavepoint(job string, n uint64, askedMs int64) *holdfastv1.TriggerSavepointResponse {
 	out := &holdfastv1.TriggerSavepointResponse{OperationId: operationID(job, n), CheckpointId: n}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		if c := m.Checkpoint(job, n); c.GetEndedMs() != 0 && c.GetTriggeredMs() < askedMs {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if c := view.Checkpoint(job, n); c.GetEndedMs() != 0 && c.GetTriggeredMs() < askedMs {
 			out.CheckpointAgeMs = max(askedMs-c.EndedMs, 1)
 		}
 	})
@@ -138,7 +138,7 @@ func (j *jobService) awaitDecided(ctx context.Context, job, checkpoint string, c
 	n, err := strconv.ParseUint(checkpoint, 10, 64)
 	for {
 		var c *holdfastv1.Checkpoint
-		j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { c = m.Checkpoint(job, n) })
+		j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { c = view.Checkpoint(job, n) })
 		// This node may not know yet that it began.
 		if err != nil || c != nil && c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING {
 			return ctx.Err() == nil
@@ -174,7 +174,7 @@ func (j *jobService) GetOperation(_ context.Context, r *holdfastv1.GetOperationR
 	n, err := strconv.ParseUint(chk, 10, 64)
 	var c *holdfastv1.Checkpoint
 	if err == nil {
-		j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { c = m.Checkpoint(job, n) })
+		j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { c = view.Checkpoint(job, n) })
 	}
 	if c == nil {
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATION_NOT_FOUND,

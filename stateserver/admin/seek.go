@@ -71,9 +71,9 @@ func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, 
 			fmt.Sprintf("the source moves once checkpoint %d is complete, which is taking long; `holdfast checkpoints` shows its progress", checkpoint)))
 	}
 	var c *holdfastv1.Checkpoint
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		c = m.Checkpoint(job, checkpoint)
-		if was := m.MovedFrom(job); len(was) > 0 {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		c = view.Checkpoint(job, checkpoint)
+		if was := view.MovedFrom(job); len(was) > 0 {
 			from = was
 		}
 	})
@@ -85,7 +85,7 @@ func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, 
 }
 
 func (j *jobService) positionsOf(job, uid string) (from []*holdfastv1.Position, checkpoint uint64) {
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { from, checkpoint = m.PositionsOf(job, uid) })
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { from, checkpoint = view.PositionsOf(job, uid) })
 	return from, checkpoint
 }
 

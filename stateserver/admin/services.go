@@ -34,14 +34,14 @@ type Config struct {
 	// MetricsAddress is told to who asks for it; empty: there is none.
 	MetricsAddress string
 	// StandbySlots counts the slots that wait for a job, where this node leads.
-	StandbySlots func(m *coordinator.Machine, job string) int
+	StandbySlots func(m *coordinator.View, job string) int
 	// Missing says what a job waits for that its programs have to bring, where this node leads.
-	Missing func(m *coordinator.Machine, job string) string
+	Missing func(m *coordinator.View, job string) string
 	// ShortOf counts the slots that the processes of a job lack for other overrides of its parallelism, and those that it needs,
 	// where this node leads.
-	ShortOf func(m *coordinator.Machine, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
+	ShortOf func(m *coordinator.View, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
 	// DescribeFlow adds the flow through its subtasks to the description of a job, where this node leads.
-	DescribeFlow func(m *coordinator.Machine, d *holdfastv1.JobDescription)
+	DescribeFlow func(m *coordinator.View, d *holdfastv1.JobDescription)
 	// History has the last hour of each job.
 	History *history.Store
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.

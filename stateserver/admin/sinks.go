@@ -48,7 +48,7 @@ func (j *jobService) RedirectSink(ctx context.Context, r *holdfastv1.RedirectSin
 	spec, e := redirected(r, old, j.s.node.ClusterVersion())
 	if e == nil {
 		var name string
-		j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name = m.JobName(id) })
+		j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { name = view.JobName(id) })
 		e = j.s.admitSink(ctx, name, spec)
 	}
 	if e != nil {
@@ -94,7 +94,7 @@ func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfas
 	if err != nil {
 		return nil, failure.Status(failure.FromStore(err))
 	}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { k = proto.CloneOf(m.SinkSpecOf(job, sink)) })
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { k = proto.CloneOf(view.SinkSpecOf(job, sink)) })
 	if k == nil {
 		return nil, failure.InvalidRequest("sink_id", fmt.Sprintf("the job has no unfinished sink %s; `holdfast sink list` shows the sinks", coordinator.Quote(sink)))
 	}

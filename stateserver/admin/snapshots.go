@@ -217,8 +217,8 @@ func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMet
 	if err != nil {
 		return nil
 	}
-	t.s.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		if job := c.Describe(m.JobId); job != nil && !c.Checkpoint(m.JobId, m.CheckpointId).GetRetained() {
+	t.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if job := view.Describe(m.JobId); job != nil && !view.Checkpoint(m.JobId, m.CheckpointId).GetRetained() {
 			e = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND, fmt.Sprintf(
 				"checkpoint %d of job %q was replaced by newer ones while it was being verified; `holdfast checkpoints` lists those that are kept", m.CheckpointId, job.GetSpec().GetName()))
 		}

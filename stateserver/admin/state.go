@@ -74,7 +74,7 @@ func (t *stateService) Query(ctx context.Context, r *holdfastv1.QueryRequest) (*
 func (t *stateService) reader(sel *holdfastv1.StateSelector) (*query.Reader, error) {
 	source := coordinator.StateSource{CheckpointID: sel.GetCheckpointId()}
 	var e *holdfastv1.Error
-	t.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { source.StateView, e = m.StateOf(sel) })
+	t.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { source.StateView, e = view.StateOf(sel) })
 	return &query.Reader{Node: t.s.node, States: t.s.states, Source: source}, failure.Status(e)
 }
 

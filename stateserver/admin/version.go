@@ -38,6 +38,6 @@ func (s *Services) versionRises() (yes bool) {
 	for _, m := range s.node.Members() {
 		members = append(members, m.ID)
 	}
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { yes = m.VersionRises(members) })
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { yes = view.VersionRises(members) })
 	return yes
 }

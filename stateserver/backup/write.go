@@ -92,9 +92,9 @@ func (s *Schedule) jobsOnHosts() (jobs []*holdfastv1.JobSummary) {
 	if !s.cfg.Settings.Savepoints {
 		return nil
 	}
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, j := range m.Summaries() {
-			if id, _ := m.JobID(j.Name); id == j.JobId && !coordinator.Ended(j.Status) && m.Describe(id).GetSpec().GetStateBackend().GetName() != coordinator.MemoryBackend {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, j := range view.Summaries() {
+			if id, _ := view.JobID(j.Name); id == j.JobId && !coordinator.Ended(j.Status) && view.Describe(id).GetSpec().GetStateBackend().GetName() != coordinator.MemoryBackend {
 				jobs = append(jobs, j)
 			}
 		}
@@ -139,8 +139,8 @@ func (s *Schedule) prune(ctx context.Context, dir directory, newest *backup, oth
 
 // needed reports whether a job has begun from a savepoint and still depends on it.
 func (s *Schedule) needed(sp savepoint) (yes bool) {
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		yes = sp.Path != "" && m.SnapshotNeeded(sp.Path, "") != nil
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		yes = sp.Path != "" && view.SnapshotNeeded(sp.Path, "") != nil
 	})
 	return yes
 }

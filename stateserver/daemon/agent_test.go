@@ -62,7 +62,7 @@ func startAgent(t *testing.T, of *Daemon, name string, change func(*Config)) *Da
 
 // record returns what the log has of a member.
 func (d *Daemon) record(id string) (n *internalv1.Node) {
-	d.store.Read(func(m *coordinator.Machine, _ *keyed.Store) { n = m.NodeOf(id) })
+	d.store.Read(func(view *coordinator.View, _ *keyed.Store) { n = view.NodeOf(id) })
 	return n
 }
 

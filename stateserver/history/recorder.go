@@ -18,7 +18,7 @@ const copyWait = 2 * time.Second
 // Leader knows the flow of jobs while this node leads.
 type Leader interface {
 	Leads() bool
-	DescribeFlow(*coordinator.Machine, *holdfastv1.JobDescription)
+	DescribeFlow(*coordinator.View, *holdfastv1.JobDescription)
 }
 
 // Record adds a frame at each step while this node leads, until ctx ends.
@@ -28,12 +28,12 @@ func (s *Store) Record(ctx context.Context, node *link.Node, leader Leader) {
 		f := &internalv1.HistoryFrame{TimeMs: now.UnixMilli(), Jobs: map[string]*holdfastv1.JobSample{}}
 		var jobs []*holdfastv1.JobSummary
 		if leader.Leads() {
-			node.Read(func(m *coordinator.Machine, _ *keyed.Store) { jobs = m.Summaries() })
+			node.Read(func(view *coordinator.View, _ *keyed.Store) { jobs = view.Summaries() })
 		}
 		for _, job := range slices.DeleteFunc(jobs, func(j *holdfastv1.JobSummary) bool { return coordinator.Ended(j.Status) }) {
-			node.Read(func(m *coordinator.Machine, _ *keyed.Store) { // one job at a time, so that the log is not held up
-				if d := m.Describe(job.JobId); d != nil {
-					leader.DescribeFlow(m, d)
+			node.Read(func(view *coordinator.View, _ *keyed.Store) { // one job at a time, so that the log is not held up
+				if d := view.Describe(job.JobId); d != nil {
+					leader.DescribeFlow(view, d)
 					f.Jobs[job.Name] = sampleOf(d, now)
 				}
 			})

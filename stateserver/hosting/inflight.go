@@ -82,9 +82,9 @@ func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func
 func (m *States) checkEdges(sub *subject, all []*holdfastv1.InFlight) error {
 	var inputs []coordinator.EdgeView
 	var head string
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		inputs, _ = c.EdgesOf(sub.view.ID)
-		head = c.AssignFrame(sub.view.ID).GetOperatorUid()
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		inputs, _ = view.EdgesOf(sub.view.ID)
+		head = view.AssignFrame(sub.view.ID).GetOperatorUid()
 	})
 	heads := coordinator.ChainHeads(sub.spec.Operators)
 	for _, f := range all {

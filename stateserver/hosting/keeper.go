@@ -43,7 +43,7 @@ type keeper struct {
 // follow brings the standby copies up to date, and returns the hashes of all files that checkpoints name.
 func (k *keeper) follow(ctx context.Context) map[filestore.Hash]bool {
 	var all []coordinator.NamedFiles
-	k.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { all = c.NamedFiles() })
+	k.m.node.Read(func(view *coordinator.View, _ *keyed.Store) { all = view.NamedFiles() })
 	named, kept := map[filestore.Hash]bool{}, map[string]*filestore.File{}
 	for _, of := range all {
 		for _, h := range of.Handles {

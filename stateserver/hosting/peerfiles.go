@@ -26,7 +26,7 @@ func (m *States) files(ctx context.Context, directoryID string, subtask uint64, 
 		return nil, err
 	}
 	var holders map[string]uint64
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { holders = c.Holders(subtask) })
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { holders = view.Holders(subtask) })
 	delete(holders, m.node.ID())
 	for _, id := range slices.SortedFunc(maps.Keys(holders), func(a, b string) int { return cmp.Compare(holders[b], holders[a]) }) {
 		files.Peers = append(files.Peers, peer{m.node, id})

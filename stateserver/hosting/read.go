@@ -31,7 +31,7 @@ func (m *States) Read(ctx context.Context, r *internalv1.ReadStateRequest) (out 
 		return nil, NoStateNow()
 	}
 	var v coordinator.SubtaskView
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { v, _ = c.Subtask(r.SubtaskId) })
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { v, _ = view.Subtask(r.SubtaskId) })
 	if err := m.shares.wait(ctx, r, !v.OnHost || r.CheckpointId == 0); err != nil {
 		return nil, err
 	}
@@ -53,11 +53,11 @@ func (m *States) Read(ctx context.Context, r *internalv1.ReadStateRequest) (out 
 // readLog reads the state of a job with the memory backend.
 func (m *States) readLog(r *internalv1.ReadStateRequest) (out *internalv1.ReadStateResponse, err error) {
 	now := m.expiryTime(r)
-	m.node.Read(func(c *coordinator.Machine, k *keyed.Store) {
+	m.node.Read(func(view *coordinator.View, k *keyed.Store) {
 		defer m.shares.chargePause(r, time.Now())
 		st, space, unknown := k.Subtask(r.SubtaskId, r.CheckpointId)
 		switch {
-		case !c.Readable(r.SubtaskId, r.CheckpointId):
+		case !view.Readable(r.SubtaskId, r.CheckpointId):
 			err = notReadable(r)
 		case unknown != nil: // its splits are not known yet
 			out = noRows(r)
@@ -101,9 +101,9 @@ func (m *States) readCheckpoint(ctx context.Context, v coordinator.SubtaskView, 
 // storedFor returns the part of a checkpoint that a request reads.
 func (m *States) storedFor(ctx context.Context, jobID string, r *internalv1.ReadStateRequest) (storedState, error) {
 	var snap *coordinator.Snapshot
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		if c.Readable(r.SubtaskId, r.CheckpointId) {
-			snap, _ = c.SnapshotOf(jobID, r.CheckpointId)
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if view.Readable(r.SubtaskId, r.CheckpointId) {
+			snap, _ = view.SnapshotOf(jobID, r.CheckpointId)
 		}
 	})
 	if snap == nil {

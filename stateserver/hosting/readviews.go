@@ -100,7 +100,7 @@ func (vs *views) closeAll() {
 
 // keepsView reports whether a view may be needed again.
 func (m *States) keepsView(v *view) (keep bool) {
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { keep = c.Readable(v.subtask, v.checkpoint) })
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { keep = view.Readable(v.subtask, v.checkpoint) })
 	return keep && time.Since(v.used) < viewIdle
 }
 

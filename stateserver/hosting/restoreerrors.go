@@ -63,7 +63,7 @@ func (m *States) seenBy(ctx context.Context, sub *subject) (address string) {
 		if err != nil || r.Problem != "" {
 			continue
 		}
-		m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { address = c.NodeOf(member.ID).GetClientAddress() })
+		m.node.Read(func(view *coordinator.View, _ *keyed.Store) { address = view.NodeOf(member.ID).GetClientAddress() })
 		if address != "" {
 			return address
 		}

@@ -22,7 +22,7 @@ const (
 // Writer implements [snapshots.Distributed].
 func (x checkpointSource) Writer(subtask uint64) (node string) {
 	var holders map[string]uint64
-	x.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { holders = c.Holders(subtask) })
+	x.m.node.Read(func(view *coordinator.View, _ *keyed.Store) { holders = view.Holders(subtask) })
 	for id, bytes := range holders {
 		if bytes > max(delegateBytes, holders[node]) {
 			node = id
@@ -104,7 +104,7 @@ func (m *States) WriteKeyedState(r *internalv1.WriteKeyedStateRequest, stream in
 
 func (m *States) writeKeyed(ctx context.Context, r *internalv1.WriteKeyedStateRequest) (snapshots.Keyed, error) {
 	var snap *coordinator.Snapshot
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { snap, _ = c.SnapshotOf(r.JobId, r.CheckpointId) })
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { snap, _ = view.SnapshotOf(r.JobId, r.CheckpointId) })
 	if snap == nil {
 		return nil, fmt.Errorf("checkpoint %d of job %s is not retained", r.CheckpointId, r.JobId)
 	}

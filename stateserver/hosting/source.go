@@ -33,7 +33,7 @@ func (x checkpointSource) Entries(ctx context.Context, st coordinator.SubtaskRan
 	if x.snap.Spec.StateBackend.Name != coordinator.MemoryBackend {
 		return x.m.SnapshotEntries(ctx, x.snap, st.ID)
 	}
-	x.m.node.Read(func(_ *coordinator.Machine, k *keyed.Store) {
+	x.m.node.Read(func(_ *coordinator.View, k *keyed.Store) {
 		var f *keyed.Frozen
 		if f, err = k.Frozen(st.ID, x.snap.Checkpoint.Id); err == nil {
 			es = snapshots.Frozen(f, space)

@@ -196,8 +196,8 @@ func TestLost_SaysWhoseFaultItIs(t *testing.T) {
 // emptyNode has no jobs.
 type emptyNode struct{ Node }
 
-func (emptyNode) Read(fn func(*coordinator.Machine, *keyed.Store)) {
-	fn(coordinator.NewMachine(nil), nil)
+func (emptyNode) Read(fn func(*coordinator.View, *keyed.Store)) {
+	fn(coordinator.NewMachine(nil).View, nil)
 }
 
 // TestHosted_RecordsWaitForNoUpload: what a state backend does with an upload that was

@@ -26,7 +26,7 @@ import (
 type Node interface {
 	ID() string
 	// Read and WaitApplied are of what the log has made here so far.
-	Read(fn func(m *coordinator.Machine, k *keyed.Store))
+	Read(fn func(view *coordinator.View, k *keyed.Store))
 	WaitApplied(ctx context.Context, index uint64) error
 	AppliedIndex() uint64
 	// Do and Begin put a command into the log; the function that Begin returns waits for the answer.
@@ -185,8 +185,8 @@ func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) 
 
 // isCurrent reports whether the log still has the attempt that is to get a state.
 func (m *States) isCurrent(sub *subject) (current bool) {
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		v, ok := c.Subtask(sub.view.ID)
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		v, ok := view.Subtask(sub.view.ID)
 		current = ok && v.Token == sub.view.Token
 	})
 	return current
@@ -251,8 +251,8 @@ func (m *States) Sweep(ctx context.Context) {
 
 // keeps reports whether the log still wants the state to be here.
 func (m *States) keeps(h *State) (keep bool) {
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		v, ok := c.Subtask(h.subtask)
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		v, ok := view.Subtask(h.subtask)
 		switch {
 		case !ok || coordinator.Ended(v.JobStatus):
 		case h.checkpoints:
@@ -325,23 +325,23 @@ func (m *States) CloseAll() {
 func (m *States) subjectOf(subtask, token uint64) (*subject, error) {
 	sub := &subject{seenBy: m.seenBy}
 	var err error
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		v, ok := c.Subtask(subtask)
-		space, hasSpace := c.SpaceOf(subtask)
-		rp, hasPoint := c.RestorePointOf(subtask)
-		job := c.Describe(v.JobID)
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		v, ok := view.Subtask(subtask)
+		space, hasSpace := view.SpaceOf(subtask)
+		rp, hasPoint := view.RestorePointOf(subtask)
+		job := view.Describe(v.JobID)
 		if !ok || v.Token != token || !hasSpace || !hasPoint || job == nil {
 			err = ErrGone
 			return
 		}
 		sub.view, sub.restore, sub.spec = v, rp, job.Spec
-		sub.origin, _ = c.SnapshotOf(rp.From.GetFrom().GetJob(), rp.CheckpointID)
+		sub.origin, _ = view.SnapshotOf(rp.From.GetFrom().GetJob(), rp.CheckpointID)
 		if sub.space, err = raftstore.SpaceConfig(space).Normalize(); err != nil {
 			return
 		}
-		a := c.AssignFrame(subtask)
+		a := view.AssignFrame(subtask)
 		sub.states, sub.index, sub.parallelism = a.GetStateIds(), a.GetSubtaskIndex(), a.GetParallelism()
-		sub.operatorStates = c.OperatorStatesOf(subtask)
+		sub.operatorStates = view.OperatorStatesOf(subtask)
 	})
 	if err == nil && sub.view.OnHost && m.backends == nil {
 		err = fmt.Errorf("this node has no state backend %q", sub.view.Backend)

@@ -85,7 +85,7 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 
 // sharesFiles reports whether the log takes short acks and early uploads.
 func (m *States) sharesFiles() (yes bool) {
-	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { yes = c.Has(feature.SharedFiles) })
+	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { yes = view.Has(feature.SharedFiles) })
 	return yes
 }
 
@@ -111,8 +111,8 @@ func pendingID(v coordinator.SubtaskView) uint64 {
 
 // pending reports whether a checkpoint waits for the ack of the subtask.
 func (h *State) pending(checkpoint uint64) (waits bool) {
-	h.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		v, ok := c.Subtask(h.subtask)
+	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		v, ok := view.Subtask(h.subtask)
 		waits = ok && pendingID(v) == checkpoint
 	})
 	return waits
@@ -120,12 +120,12 @@ func (h *State) pending(checkpoint uint64) (waits bool) {
 
 // counted reports whether a checkpoint has the ack of the subtask.
 func (h *State) counted(checkpoint uint64) (yes bool) {
-	h.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		switch c.Checkpoint(h.jobID, checkpoint).GetStatus() {
+	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		switch view.Checkpoint(h.jobID, checkpoint).GetStatus() {
 		case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED:
 			yes = true
 		case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING:
-			v, ok := c.Subtask(h.subtask)
+			v, ok := view.Subtask(h.subtask)
 			yes = ok && pendingID(v) != checkpoint
 		}
 	})
@@ -134,8 +134,8 @@ func (h *State) counted(checkpoint uint64) (yes bool) {
 
 // files says where a checkpoint of the job is written.
 func (h *State) files(checkpoint uint64) (config *holdfastv1.CheckpointConfig) {
-	h.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		config = coordinator.FilesOf(h.config, c.Checkpoint(h.jobID, checkpoint))
+	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		config = coordinator.FilesOf(h.config, view.Checkpoint(h.jobID, checkpoint))
 	})
 	return config
 }
@@ -145,8 +145,8 @@ func (h *State) base() (base *backend.Base) {
 	if !h.checkpoints {
 		return nil // each savepoint has files of its own
 	}
-	h.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
-		if id, of := c.BaseOf(h.subtask); id != 0 {
+	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if id, of := view.BaseOf(h.subtask); id != 0 {
 			base = &backend.Base{ID: id, Handles: of}
 		}
 	})

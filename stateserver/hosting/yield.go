@@ -27,7 +27,7 @@ type yielder struct {
 func (m *States) yielderOf(sub *subject) *yielder {
 	interval := time.Duration(sub.spec.GetCheckpoint().GetIntervalMs()) * time.Millisecond
 	return &yielder{limit: min(interval/yieldPart, longestYield), pending: func() (id uint64) {
-		m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) { id = c.JobRecord(sub.view.JobID).GetPending().GetId() })
+		m.node.Read(func(view *coordinator.View, _ *keyed.Store) { id = view.JobRecord(sub.view.JobID).GetPending().GetId() })
 		return id
 	}}
 }

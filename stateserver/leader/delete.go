@@ -41,7 +41,7 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 // a host without its mount has written replaces nothing: what is older must stay.
 func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID string) error {
 	newest := func() (files []string) {
-		x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { files = m.NewestFiles(job) })
+		x.node.Read(func(view *coordinator.View, _ *keyed.Store) { files = view.NewestFiles(job) })
 		return files
 	}
 	for files := newest(); len(files) > 0; {
@@ -124,8 +124,8 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 		t.empty = time.Now()
 	}
 	var age time.Duration
-	x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		age = time.Duration(m.Describe(d.JobID).GetSpec().GetCheckpoint().GetTimeoutMs()) * time.Millisecond
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		age = time.Duration(view.Describe(d.JobID).GetSpec().GetCheckpoint().GetTimeoutMs()) * time.Millisecond
 	})
 	if since := time.Since(t.empty); since < age {
 		t.again = min(max(since, time.Second), time.Minute, age-since)

@@ -23,10 +23,10 @@ import (
 // records is a node with what its log has made, which takes every command.
 type records struct {
 	Node
-	m *coordinator.Machine
+	m *coordinator.View
 }
 
-func (r records) Read(fn func(*coordinator.Machine, *keyed.Store)) { fn(r.m, nil) }
+func (r records) Read(fn func(*coordinator.View, *keyed.Store)) { fn(r.m, nil) }
 
 func (records) Now() time.Time { return time.Now().Add(time.Hour) }
 
@@ -56,7 +56,7 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 	require.NoError(t, err)
 	d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
 	defer d.Close()
-	x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
+	x := NewExporter(records{m: m.View}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
 	there := func() bool {
 		_, err := os.Stat(filepath.Join(root, "job", coordinator.CheckpointDir(1), "5-1-1-state"))
 		return err == nil
@@ -109,7 +109,7 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 		}}}})
 		require.NoError(t, err)
 		d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
-		x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
+		x := NewExporter(records{m: m.View}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
 		if err := run(x, coordinator.Deletion{JobID: "job", DirectoryID: "job", Directory: "file://" + root}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -20,7 +20,7 @@ import (
 func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinator.Export) error {
 	began := time.Now()
 	var snap *coordinator.Snapshot
-	x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { snap, _ = m.SnapshotOf(e.JobID, e.CheckpointID) })
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) { snap, _ = view.SnapshotOf(e.JobID, e.CheckpointID) })
 	if snap == nil {
 		return nil // subsumed in this moment
 	}

@@ -40,7 +40,7 @@ const (
 type Node interface {
 	ClusterID() string
 	// Read is of what the log has made here so far.
-	Read(fn func(m *coordinator.Machine, k *keyed.Store))
+	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Now() time.Time
 	Go(f func())
@@ -157,8 +157,8 @@ func (x *Exporter) lead(ctx context.Context, term uint64) {
 	defer cancel()
 	x.tasks, x.term, x.inherited = map[taskKey]*exportTask{}, term, map[taskKey]bool{}
 	x.underWay, x.waiting = nil, nil
-	x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, e := range m.Exports() {
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, e := range view.Exports() {
 			x.inherited[exportKey(e)] = true
 		}
 	})
@@ -227,8 +227,8 @@ func (x *Exporter) step(ctx context.Context) {
 	var deletions []coordinator.Deletion
 	var topics []coordinator.TopicDeletion
 	var dirs []coordinator.JobDirectory
-	x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		exports, deletions, topics, dirs = m.Exports(), m.Deletions(), m.TopicDeletions(), m.JobDirectories()
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		exports, deletions, topics, dirs = view.Exports(), view.Deletions(), view.TopicDeletions(), view.JobDirectories()
 	})
 	x.waiting = nil
 	for _, t := range x.tasks {

@@ -56,12 +56,12 @@ func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, 
 // Observe accepts a host's report and returns the instructions for its streams. The result is false if this node does not lead.
 func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *internalv1.ReportStreamsResponse, leads bool) {
 	answer = &internalv1.ReportStreamsResponse{}
-	l.store.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	l.store.Read(func(view *coordinator.View, _ *keyed.Store) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if leads = l.driver != nil; leads {
 			l.driver.Observe(l.now(), r)
-			answer.Moves = append(l.driver.Returns(l.now(), m, r.NodeId), l.driver.Moves(l.now(), m, r.NodeId)...)
+			answer.Moves = append(l.driver.Returns(l.now(), view, r.NodeId), l.driver.Moves(l.now(), view, r.NodeId)...)
 			answer.Slowest = l.align(r)
 			answer.Agents = l.driver.Agents(r.NodeId)
 		}
@@ -126,51 +126,51 @@ func (l *Leadership) leadsIn() uint64 {
 
 // StandbySlots counts the slots that wait for a job; 0 if this node does not
 // lead.
-func (l *Leadership) StandbySlots(m *coordinator.Machine, job string) int {
+func (l *Leadership) StandbySlots(view *coordinator.View, job string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.driver == nil {
 		return 0
 	}
-	return l.driver.StandbySlots(l.now(), m, job)
+	return l.driver.StandbySlots(l.now(), view, job)
 }
 
 // Missing describes the processes or slots that a job is waiting for. It returns "" if there are none, or if this node does not lead.
-func (l *Leadership) Missing(m *coordinator.Machine, job string) string {
+func (l *Leadership) Missing(view *coordinator.View, job string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.driver == nil {
 		return ""
 	}
-	return l.driver.Missing(l.now(), m, job)
+	return l.driver.Missing(l.now(), view, job)
 }
 
 // ShortOf returns how many slots a job's processes lack for a new parallelism, and how many the job needs. Both are 0 if this node does not
 // lead.
-func (l *Leadership) ShortOf(m *coordinator.Machine, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
+func (l *Leadership) ShortOf(view *coordinator.View, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.driver == nil {
 		return 0, 0
 	}
-	return l.driver.ShortOf(l.now(), m, job, overrides)
+	return l.driver.ShortOf(l.now(), view, job, overrides)
 }
 
 // DescribeFlow adds the rates of a job's subtasks to its description, if this node leads.
-func (l *Leadership) DescribeFlow(m *coordinator.Machine, d *holdfastv1.JobDescription) {
+func (l *Leadership) DescribeFlow(view *coordinator.View, d *holdfastv1.JobDescription) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.driver != nil {
-		l.driver.DescribeFlow(l.now(), m, d)
+		l.driver.DescribeFlow(l.now(), view, d)
 	}
 }
 
 // Totals returns the totals of the jobs that have not ended, by job name. Nodes other than the leader know only the totals of the newest
 // checkpoint.
-func (l *Leadership) Totals(m *coordinator.Machine) map[string][]*holdfastv1.OperatorTotals {
+func (l *Leadership) Totals(view *coordinator.View) map[string][]*holdfastv1.OperatorTotals {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.driver.Totals(l.now(), m)
+	return l.driver.Totals(l.now(), view)
 }
 
 // Run leads whenever this node is the leader, until ctx ends.
@@ -254,17 +254,17 @@ func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
 			}
 		}
 	}
-	l.store.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	l.store.Read(func(view *coordinator.View, _ *keyed.Store) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		cmds = l.driver.Step(l.now(), m)
-		if c := l.driver.RaiseVersion(l.now(), m, voters, agents); c != nil {
+		cmds = l.driver.Step(l.now(), view)
+		if c := l.driver.RaiseVersion(l.now(), view, voters, agents); c != nil {
 			l.log.Info("every voter supports a higher cluster version; raising it",
-				"from", m.ClusterVersion(), "to", c.GetSetClusterVersion().GetVersion())
+				"from", view.ClusterVersion(), "to", c.GetSetClusterVersion().GetVersion())
 			cmds = append(cmds, c)
 		}
 		// No event announces that the cluster version can be raised.
-		if len(cmds) == 0 && m.AtRest() && m.ClusterVersion() >= coordinator.MaxVersion {
+		if len(cmds) == 0 && view.AtRest() && view.ClusterVersion() >= coordinator.MaxVersion {
 			pause = restTick
 		}
 	})

@@ -79,8 +79,8 @@ func TestPropose_ARefusalIsOfOneCommand(t *testing.T) {
 		t.Fatalf("%d commands were applied, leading: %v; want 3", applied, ok)
 	}
 	for id, name := range map[string]string{"node-001": "renamed", "node-002": "n2"} {
-		l.store.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-			if n := m.NodeOf(id); n.GetName() != name {
+		l.store.Read(func(view *coordinator.View, _ *keyed.Store) {
+			if n := view.NodeOf(id); n.GetName() != name {
 				t.Errorf("node %s is called %q, want %q", id, n.GetName(), name)
 			}
 		})

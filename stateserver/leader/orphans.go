@@ -126,11 +126,11 @@ func namedByKept(ctx context.Context, s storage.Storage, d coordinator.JobDirect
 
 func (x *Exporter) deleteOrphans(ctx context.Context, s storage.Storage, d coordinator.JobDirectory, named map[string]bool, names []string) (n int, err error) {
 	var orphans []string
-	x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		if d.Kept != nil {
-			orphans = m.OrphansOfEnded(d.JobID, names, named)
+			orphans = view.OrphansOfEnded(d.JobID, names, named)
 		} else {
-			orphans = m.Orphans(d.JobID, names)
+			orphans = view.Orphans(d.JobID, names)
 		}
 	})
 	for _, f := range orphans {

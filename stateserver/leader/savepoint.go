@@ -67,8 +67,8 @@ func (x *Exporter) writeSavepoint(ctx context.Context, snap *coordinator.Snapsho
 // before it. Nothing is deleted by a node that does not lead any more.
 func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapshot, inherited bool) {
 	var o snapshots.Outcome
-	x.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		o.Path, o.Earlier, o.Known = m.SavepointOutcome(snap.JobID, snap.Checkpoint.Id)
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		o.Path, o.Earlier, o.Known = view.SavepointOutcome(snap.JobID, snap.Checkpoint.Id)
 	})
 	before := uint64(0)
 	if inherited {

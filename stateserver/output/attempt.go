@@ -239,6 +239,6 @@ func spoolError(err error) *holdfastv1.Error {
 
 // bounds returns what the log has room for.
 func (o *Attempt) bounds() (b coordinator.OutputBounds) {
-	o.spools.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { b = m.OutputBoundsOf(o.Subtask) })
+	o.spools.node.Read(func(view *coordinator.View, _ *keyed.Store) { b = view.OutputBoundsOf(o.Subtask) })
 	return b
 }

@@ -19,7 +19,7 @@ func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 	defer tick.Stop()
 	for seen := map[string]bool{}; ctx.Err() == nil; {
 		var sinks []coordinator.Publication
-		p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { sinks = m.ProgramSinks(jobName, operatorUID) })
+		p.node.Read(func(view *coordinator.View, _ *keyed.Store) { sinks = view.ProgramSinks(jobName, operatorUID) })
 		for _, d := range sinks {
 			if d.Token == 0 {
 				continue // the leader assigns it first, and sets its limit

@@ -34,7 +34,7 @@ func (w *publication) packAll(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := w.Changed()
 		var entries []*holdfastv1.OutputUnit
-		w.p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { entries = m.Packable(w.key.job, w.key.sink) })
+		w.p.node.Read(func(view *coordinator.View, _ *keyed.Store) { entries = view.Packable(w.key.job, w.key.sink) })
 		if entries = choosePack(entries); entries == nil {
 			select {
 			case <-changed:

@@ -97,8 +97,8 @@ func (w *publication) Changed() <-chan struct{} {
 }
 
 func (w *publication) read() (d coordinator.Publication, ok bool) {
-	w.p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		d, ok = m.PublicationOf(w.key.job, w.key.sink, w.key.token)
+	w.p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		d, ok = view.PublicationOf(w.key.job, w.key.sink, w.key.token)
 	})
 	return d, ok
 }

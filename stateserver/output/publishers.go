@@ -103,8 +103,8 @@ func (p *Publishers) Run(ctx context.Context) {
 // step begins what is new, ends what is over, and tells the others what has changed.
 func (p *Publishers) step(ctx context.Context) {
 	var due []coordinator.Publication
-	p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		due = m.Publications(p.node.ID(), p.incarnation)
+	p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		due = view.Publications(p.node.ID(), p.incarnation)
 	})
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,8 +144,8 @@ func (p *Publishers) begin(ctx context.Context, k publicationKey, d coordinator.
 
 // Usage returns how much output the publishers of this node have yet to publish.
 func (p *Publishers) Usage() (units, bytes, problems int) {
-	p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, d := range m.Publications(p.node.ID(), p.incarnation) {
+	p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, d := range view.Publications(p.node.ID(), p.incarnation) {
 			n, _, size := coordinator.Backlog(d.Units)
 			units, bytes = units+int(n), bytes+int(size)
 			if d.Problem != nil {
@@ -263,8 +263,8 @@ func (w *publication) publish(ctx context.Context, d coordinator.Publication) er
 
 // backlogs lists the job's other sinks with the same connector that have output waiting.
 func (w *publication) backlogs() (all []connector.Backlog) {
-	w.p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		for _, other := range m.OtherPublications(w.key.job, w.key.sink) {
+	w.p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, other := range view.OtherPublications(w.key.job, w.key.sink) {
 			if len(other.Units) == 0 || other.Spec.GetConnector() != w.spec.GetConnector() {
 				continue
 			}

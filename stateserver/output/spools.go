@@ -23,7 +23,7 @@ type Node interface {
 	ID() string
 	Name() string
 	// Read, Watch and WaitApplied are of what the log has made here so far; ReadIndex is how far the log is committed.
-	Read(fn func(m *coordinator.Machine, k *keyed.Store))
+	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Watch(jobID string) (changes <-chan struct{}, cancel func())
 	WaitApplied(ctx context.Context, index uint64) error
 	ReadIndex(ctx context.Context) (uint64, error)

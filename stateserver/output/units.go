@@ -61,7 +61,7 @@ var errNotWaiting = errors.New("it is not waiting to be published")
 // entry returns the entry that has a checkpoint's output, and the directory of its files.
 func (s *unitStore) entry(checkpoint uint64) (e *holdfastv1.OutputUnit, base string, err error) {
 	var entries []*holdfastv1.OutputUnit
-	s.p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { entries, base = m.WaitingOutput(s.job, s.sink) })
+	s.p.node.Read(func(view *coordinator.View, _ *keyed.Store) { entries, base = view.WaitingOutput(s.job, s.sink) })
 	i := coordinator.EntryOf(entries, checkpoint)
 	if i < 0 {
 		return nil, "", errNotWaiting

@@ -43,8 +43,8 @@ func (o *Attempt) Ready(checkpoint uint64) {
 
 // pendingID returns the checkpoint that waits for the output of the subtask, 0 for none.
 func (o *Attempt) pendingID() (id uint64) {
-	o.spools.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		if v, ok := m.Subtask(o.Subtask); ok && v.Token == o.Token {
+	o.spools.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if v, ok := view.Subtask(o.Subtask); ok && v.Token == o.Token {
 			id = v.OutputPending
 		}
 	})

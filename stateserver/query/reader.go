@@ -130,7 +130,7 @@ func (r *Reader) read(ctx context.Context, st coordinator.SubtaskRange, q *inter
 // readCheckpoint asks the nodes that have the files, and otherwise reads here (rule F15).
 func (r *Reader) readCheckpoint(ctx context.Context, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	var holders map[string]uint64
-	r.Node.Read(func(m *coordinator.Machine, _ *keyed.Store) { holders = m.Holders(q.SubtaskId) })
+	r.Node.Read(func(view *coordinator.View, _ *keyed.Store) { holders = view.Holders(q.SubtaskId) })
 	q.LogIndex = r.Node.AppliedIndex()
 	for _, id := range slices.SortedFunc(maps.Keys(holders), func(a, b string) int { return cmp.Compare(holders[b], holders[a]) }) {
 		if id == r.Node.ID() {
@@ -149,7 +149,7 @@ func (r *Reader) readCheckpoint(ctx context.Context, q *internalv1.ReadStateRequ
 // readLive asks the node that has the working state.
 func (r *Reader) readLive(ctx context.Context, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	var v coordinator.SubtaskView
-	r.Node.Read(func(m *coordinator.Machine, _ *keyed.Store) { v, _ = m.Subtask(q.SubtaskId) })
+	r.Node.Read(func(view *coordinator.View, _ *keyed.Store) { v, _ = view.Subtask(q.SubtaskId) })
 	host := v.NodeID
 	if !v.CheckpointsEnabled {
 		host = v.Home.NodeID

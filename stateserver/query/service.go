@@ -78,8 +78,8 @@ func (s *Service) find(ctx context.Context, r request, name string) (q coordinat
 	if err != nil || s.node.WaitApplied(ctx, index) != nil {
 		return q, failure.Status(failure.NoLeader())
 	}
-	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		found, e := m.QueryState(r.GetJob(), r.GetOperatorUid(), name, r.GetLive())
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		found, e := view.QueryState(r.GetJob(), r.GetOperatorUid(), name, r.GetLive())
 		q, err = found, failure.Status(e)
 	})
 	return q, err

@@ -154,7 +154,7 @@ func (o *Service) awaitEnd(jobID string, subtask, token uint64) bool {
 	defer stop()
 	for {
 		var v coordinator.SubtaskView
-		o.view(func(m *coordinator.Machine) { v, _ = m.Subtask(subtask) })
+		o.view(func(view *coordinator.View) { v, _ = view.Subtask(subtask) })
 		switch {
 		case v.Token != token || coordinator.Ended(v.JobStatus):
 			return false

@@ -393,12 +393,12 @@ func (t *heldTime) next() string {
 func markText(m watermark.Mark) string { return fmt.Sprintf("time %d (idle: %v)", m.Time, m.Idle) }
 
 // setWatermarks reads how the source of the subtask tells the time.
-func (f *facts) setWatermarks(m *coordinator.Machine) {
+func (f *facts) setWatermarks(view *coordinator.View) {
 	if f.assign.GetEventTime() {
-		f.watermarks, f.time = m.WatermarksOf(f.subtask.ID), m.RestoredTimeOf(f.subtask.ID)
-		f.followed = m.FollowsSinks(f.subtask.JobID)
+		f.watermarks, f.time = view.WatermarksOf(f.subtask.ID), view.RestoredTimeOf(f.subtask.ID)
+		f.followed = view.FollowsSinks(f.subtask.JobID)
 	}
 	if sink := f.watermarks.GetFollowsSink(); sink != "" {
-		f.written = m.WrittenTimes(f.subtask.JobID, sink)
+		f.written = view.WrittenTimes(f.subtask.JobID, sink)
 	}
 }

@@ -43,7 +43,7 @@ type facts struct {
 
 	discover []string
 	resolve  bool
-	// withoutGroups is coordinator.Machine.WithoutGroups.
+	// withoutGroups is coordinator.View.WithoutGroups.
 	withoutGroups bool
 	// knownSplits are the splits of these sources whose positions are known.
 	knownSplits map[string][]*holdfastv1.Split
@@ -63,11 +63,11 @@ type assignment struct {
 	unfinished []unfinished
 }
 
-func assignmentOf(m *coordinator.Machine, subtask uint64) assignment {
-	a := assignment{assign: m.AssignFrame(subtask), operatorStates: m.OperatorStatesOf(subtask)}
-	a.space, _ = m.SpaceOf(subtask)
-	a.inputs, a.outputs = m.EdgesOf(subtask)
-	a.unfinished = unfinishedStates(m.StatesOf(subtask))
+func assignmentOf(view *coordinator.View, subtask uint64) assignment {
+	a := assignment{assign: view.AssignFrame(subtask), operatorStates: view.OperatorStatesOf(subtask)}
+	a.space, _ = view.SpaceOf(subtask)
+	a.inputs, a.outputs = view.EdgesOf(subtask)
+	a.unfinished = unfinishedStates(view.StatesOf(subtask))
 	return a
 }
 
@@ -121,29 +121,29 @@ func (x *session) checkHeard() {
 }
 
 func (x *session) read() (f facts) {
-	x.view(func(m *coordinator.Machine) {
-		f.jobStatus, f.jobReason, f.known = m.JobStatusOf(x.jobID)
-		if e, status, reason := m.StandsBy(x.jobID); status != 0 {
+	x.view(func(view *coordinator.View) {
+		f.jobStatus, f.jobReason, f.known = view.JobStatusOf(x.jobID)
+		if e, status, reason := view.StandsBy(x.jobID); status != 0 {
 			f.jobStatus, f.jobReason = status, reason
 		} else {
 			f.superseded = e
 		}
-		f.subtask, f.holds = m.SubtaskOfSession(x.id)
+		f.subtask, f.holds = view.SubtaskOfSession(x.id)
 		if f.holds {
 			if x.assignment.assign.GetFencingToken() != f.subtask.Token {
-				x.assignment = assignmentOf(m, f.subtask.ID)
+				x.assignment = assignmentOf(view, f.subtask.ID)
 			}
-			f.assignment, f.splits = x.assignment, m.SplitsOf(f.subtask.ID)
-			f.setWatermarks(m)
+			f.assignment, f.splits = x.assignment, view.SplitsOf(f.subtask.ID)
+			f.setWatermarks(view)
 		}
 		if !f.holds {
-			f.home, _ = m.HomeElsewhere(x.jobID, x.node.ID(), x.hello.OperatorUids)
-			f.neededHere, f.neededAt = m.HomesOfRegions(x.jobID, x.node.ID())
+			f.home, _ = view.HomeElsewhere(x.jobID, x.node.ID(), x.hello.OperatorUids)
+			f.neededHere, f.neededAt = view.HomesOfRegions(x.jobID, x.node.ID())
 		}
-		f.discover, f.resolve = m.Undiscovered(x.jobID)
-		f.withoutGroups = m.WithoutGroups(x.jobID)
+		f.discover, f.resolve = view.Undiscovered(x.jobID)
+		f.withoutGroups = view.WithoutGroups(x.jobID)
 		for _, uid := range f.discover {
-			f.setKnown(uid, m.KnownSplits(x.jobID, uid))
+			f.setKnown(uid, view.KnownSplits(x.jobID, uid))
 		}
 	})
 	return f
@@ -188,7 +188,7 @@ func (x *session) look() {
 func (x *session) jobEnded(f facts) {
 	if x.hold.subtask != 0 {
 		var v coordinator.SubtaskView
-		x.view(func(m *coordinator.Machine) { v, _ = m.Subtask(x.hold.subtask) })
+		x.view(func(view *coordinator.View) { v, _ = view.Subtask(x.hold.subtask) })
 		if x.finished(v) {
 			x.ackThrough(x.hold.state.lastSeq(v))
 		}
@@ -218,7 +218,7 @@ func (x *session) follows(f facts) {
 // whether its answer or this comes first.
 func (x *session) revoke(f facts) {
 	var v coordinator.SubtaskView
-	x.view(func(m *coordinator.Machine) { v, _ = m.Subtask(x.hold.subtask) })
+	x.view(func(view *coordinator.View) { v, _ = view.Subtask(x.hold.subtask) })
 	same := v.Attempt == x.hold.attempt
 	switch {
 	case same && v.Refusal != nil:

@@ -34,7 +34,7 @@ type peek struct {
 
 // chain returns the uids of the operators that the stream runs. The caller holds mu.
 func (x *session) chain() (uids []string) {
-	x.view(func(m *coordinator.Machine) { uids = m.ChainOf(x.hold.subtask) })
+	x.view(func(view *coordinator.View) { uids = view.ChainOf(x.hold.subtask) })
 	return uids
 }
 
@@ -63,7 +63,7 @@ func (x *session) onSamplesAndLines(h *holdfastv1.Heartbeat) {
 		return
 	}
 	var job string
-	x.view(func(m *coordinator.Machine) { job = m.JobName(x.jobID) })
+	x.view(func(view *coordinator.View) { job = view.JobName(x.jobID) })
 	for _, line := range lines[max(len(lines)-maxPerHeartbeat, 0):] {
 		x.s.sessions.recent.AddLine(job, x.process, line)
 	}

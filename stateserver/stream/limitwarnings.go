@@ -32,12 +32,12 @@ func (w *limitWarnings) check() {
 	}
 	w.lookedAt = time.Now()
 	var notices []string
-	w.x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		if v, ok := m.Subtask(h.subtask); !ok || v.OnHost || v.Token != h.token {
+	w.x.node.Read(func(view *coordinator.View, k *keyed.Store) {
+		if v, ok := view.Subtask(h.subtask); !ok || v.OnHost || v.Token != h.token {
 			return
 		}
-		space, _ := m.SpaceOf(h.subtask)
-		for _, s := range m.AssignFrame(h.subtask).GetStateIds() {
+		space, _ := view.SpaceOf(h.subtask)
+		for _, s := range view.AssignFrame(h.subtask).GetStateIds() {
 			notices = append(notices, w.about(k, space, s)...)
 		}
 	})

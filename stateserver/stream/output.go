@@ -55,9 +55,9 @@ func (x *session) beginOutput(f facts) {
 	}
 	var spec *holdfastv1.JobSpec
 	var subtask coordinator.SubtaskView
-	x.view(func(m *coordinator.Machine) {
-		spec = m.Describe(x.jobID).GetSpec()
-		subtask, _ = m.Subtask(h.subtask)
+	x.view(func(view *coordinator.View) {
+		spec = view.Describe(x.jobID).GetSpec()
+		subtask, _ = view.Subtask(h.subtask)
 	})
 	specs := publishedSinks(spec)
 	for i, s := range sinks {
@@ -216,13 +216,13 @@ const (
 // outputsInFlight returns the window of a job. Where units must fit into the log, what is on
 // its way must fit beyond what holds answers back. Where records move between subtasks, it is what
 // the exchange has room for.
-func outputsInFlight(m *coordinator.Machine, jobID string) uint32 {
-	spec, limit := m.Describe(jobID).GetSpec(), maxOutputsInFlight
+func outputsInFlight(view *coordinator.View, jobID string) uint32 {
+	spec, limit := view.Describe(jobID).GetSpec(), maxOutputsInFlight
 	if coordinator.LargestRegion(spec) > 0 {
 		limit = exchange.OutputsInFlight
 	}
 	if spec.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM || len(publishedSinks(spec)) == 0 {
 		return uint32(limit)
 	}
-	return uint32(min(max(m.OutputInlineOf(jobID)/2/outputMessageBytes, 1), limit))
+	return uint32(min(max(view.OutputInlineOf(jobID)/2/outputMessageBytes, 1), limit))
 }

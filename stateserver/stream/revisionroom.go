@@ -71,14 +71,14 @@ func (r *revisionRoom) makeRoom(m watermark.Mark) watermark.Mark {
 // nearlyFull reports whether a state of one of the operators is near the limit of the memory backend. Without that limit, the job's
 // quota counts.
 func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
-	r.x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		v, ok := m.Subtask(r.x.hold.subtask)
+	r.x.node.Read(func(view *coordinator.View, k *keyed.Store) {
+		v, ok := view.Subtask(r.x.hold.subtask)
 		if !ok || v.OnHost {
 			return
 		}
-		space, _ := m.SpaceOf(r.x.hold.subtask)
+		space, _ := view.SpaceOf(r.x.hold.subtask)
 		if len(space.States) > 0 && space.States[0].MaxBytes == 0 {
-			used, limit := m.LogUsage(v.JobID)
+			used, limit := view.LogUsage(v.JobID)
 			full = limit > 0 && float64(used) > roomPart*float64(limit)
 			return
 		}

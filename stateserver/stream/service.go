@@ -81,8 +81,8 @@ func New(n Node, open *Sessions, cfg Config) *Service {
 }
 
 // view reads the state of this node.
-func (o *Service) view(read func(m *coordinator.Machine)) {
-	o.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { read(m) })
+func (o *Service) view(read func(m *coordinator.View)) {
+	o.node.Read(func(view *coordinator.View, _ *keyed.Store) { read(view) })
 }
 
 // Collectors returns the metrics of the streams.
@@ -196,7 +196,7 @@ func (o *Service) awaitJob(x *session) error {
 	asked := false
 	for {
 		known := false
-		x.view(func(m *coordinator.Machine) { _, _, known = m.JobStatusOf(x.jobID) })
+		x.view(func(view *coordinator.View) { _, _, known = view.JobStatusOf(x.jobID) })
 		if known {
 			return nil
 		}
@@ -225,10 +225,10 @@ func (o *Service) welcome(x *session) *holdfastv1.HostMessage {
 		SessionTimeoutMs:    uint32(o.cfg.SessionTimeout.Milliseconds()), Limits: x.limits,
 		Divides: x.divides(), TakesReports: true,
 	}
-	x.view(func(m *coordinator.Machine) {
-		w.Addresses = m.ClientAddresses()
-		x.limits.OperatorStateBytes = uint32(m.OperatorStateLimitOf(x.jobID))
-		x.limits.OutputsInFlight = outputsInFlight(m, x.jobID)
+	x.view(func(view *coordinator.View) {
+		w.Addresses = view.ClientAddresses()
+		x.limits.OperatorStateBytes = uint32(view.OperatorStateLimitOf(x.jobID))
+		x.limits.OutputsInFlight = outputsInFlight(view, x.jobID)
 	})
 	return &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Welcome{Welcome: w}}
 }
@@ -311,7 +311,7 @@ func (x *session) resume() {
 	}
 	for ctx.Err() == nil {
 		var v coordinator.SubtaskView
-		x.view(func(m *coordinator.Machine) { v, _ = m.SubtaskOfInstance(x.jobID, x.hello.InstanceId) })
+		x.view(func(view *coordinator.View) { v, _ = view.SubtaskOfInstance(x.jobID, x.hello.InstanceId) })
 		if v.Attempt == attempt && v.Refusal != nil {
 			v = coordinator.SubtaskView{} // over, though no other has begun
 		}

@@ -33,7 +33,7 @@ type Node interface {
 	ClusterID() string
 	ClusterVersion() uint32
 	// Read, Watch and WaitApplied are of what the log has made here so far.
-	Read(fn func(m *coordinator.Machine, k *keyed.Store))
+	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Watch(jobID string) (changes <-chan struct{}, cancel func())
 	WaitApplied(ctx context.Context, index uint64) error
 	// Do and Submit put commands into the log, in the order of the calls.
@@ -323,4 +323,4 @@ func fencedMessage(token, attempt uint64) *holdfastv1.HostMessage {
 }
 
 // view reads what the state says of this stream.
-func (x *session) view(read func(m *coordinator.Machine)) { x.s.view(read) }
+func (x *session) view(read func(m *coordinator.View)) { x.s.view(read) }

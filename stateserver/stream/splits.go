@@ -89,7 +89,7 @@ func (d *discovery) ask(f facts) {
 	d.count++
 	d.asked = d.count
 	var known []*holdfastv1.Split
-	d.x.view(func(m *coordinator.Machine) { known = m.KnownSplits(d.x.jobID, f.assign.OperatorUid) })
+	d.x.view(func(view *coordinator.View) { known = view.KnownSplits(d.x.jobID, f.assign.OperatorUid) })
 	d.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_DiscoverSplits{DiscoverSplits: &holdfastv1.DiscoverSplits{
 		OperatorUid: f.assign.OperatorUid, ResolveOffsets: f.subtask.CheckpointsEnabled, Known: known, NewAtFirstOffset: true, RequestId: d.asked}}})
 }
@@ -142,7 +142,7 @@ func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 		return
 	}
 	var known []*holdfastv1.Split
-	d.x.view(func(m *coordinator.Machine) { known = m.KnownSplits(d.x.jobID, f.OperatorUid) })
+	d.x.view(func(view *coordinator.View) { known = view.KnownSplits(d.x.jobID, f.OperatorUid) })
 	have := make(map[splitID]bool, len(known))
 	for _, s := range known {
 		have[splitID{s.Topic, s.Partition}] = true

@@ -155,8 +155,8 @@ func (x *logState) get(g *holdfastv1.Get) {
 // readLog reads under the token that asked: another attempt, or the end of the job, may have been applied since the
 // Get came.
 func (x *logState) readLog(subtask, token uint64, read func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error) (err error) {
-	x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		v, ok := m.Subtask(subtask)
+	x.node.Read(func(view *coordinator.View, k *keyed.Store) {
+		v, ok := view.Subtask(subtask)
 		if !ok || v.Token != token || coordinator.Ended(v.JobStatus) {
 			err = hosting.ErrGone
 			return

@@ -17,7 +17,7 @@ const lookEvery = 100 * time.Millisecond
 type Node interface {
 	IsLeader() bool
 	// Read is of what the log has made here so far.
-	Read(fn func(m *coordinator.Machine, k *keyed.Store))
+	Read(fn func(view *coordinator.View, k *keyed.Store))
 }
 
 // Follow traces the checkpoints that are decided while the node leads, until ctx ends.
@@ -39,7 +39,7 @@ func (t *Tracer) Follow(ctx context.Context, node Node) {
 			continue
 		}
 		var due []interval
-		node.Read(func(m *coordinator.Machine, _ *keyed.Store) { traced, due = traced.advance(m) })
+		node.Read(func(view *coordinator.View, _ *keyed.Store) { traced, due = traced.advance(view) })
 		for _, i := range due {
 			t.checkpoint(i)
 		}
@@ -50,15 +50,15 @@ func (t *Tracer) Follow(ctx context.Context, node Node) {
 type progress map[string]uint64
 
 // advance finds the checkpoints that were decided since the last look.
-func (p progress) advance(m *coordinator.Machine) (next progress, due []interval) {
+func (p progress) advance(view *coordinator.View) (next progress, due []interval) {
 	next = progress{}
-	for _, s := range m.Summaries() {
+	for _, s := range view.Summaries() {
 		id, last := s.JobId, p[s.JobId]
 		if p == nil { // what was completed before is the last leader's
 			last = s.LatestCompletedCheckpoint
 		}
-		if s.LatestCompletedCheckpoint > last || isDecided(m.Checkpoint(id, last+1)) {
-			for _, i := range after(m, id, last) {
+		if s.LatestCompletedCheckpoint > last || isDecided(view.Checkpoint(id, last+1)) {
+			for _, i := range after(view, id, last) {
 				due, last = append(due, i), i.this.Id
 			}
 		}
@@ -66,7 +66,7 @@ func (p progress) advance(m *coordinator.Machine) (next progress, due []interval
 	}
 	for id, last := range p {
 		if _, listed := next[id]; !listed { // another one has taken over, at a last checkpoint
-			due = append(due, after(m, id, last)...)
+			due = append(due, after(view, id, last)...)
 		}
 	}
 	return next, due
@@ -77,9 +77,9 @@ func isDecided(c *holdfastv1.Checkpoint) bool {
 }
 
 // after returns the decided checkpoints of a job with a higher id, oldest first.
-func after(m *coordinator.Machine, jobID string, id uint64) (out []interval) {
-	history, _ := m.Checkpoints(jobID)
-	job := m.Describe(jobID)
+func after(view *coordinator.View, jobID string, id uint64) (out []interval) {
+	history, _ := view.Checkpoints(jobID)
+	job := view.Describe(jobID)
 	var before *holdfastv1.Checkpoint
 	for _, c := range slices.Backward(history) {
 		if c.Id > id && isDecided(c) {
