@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -70,7 +71,8 @@ func (l *nodeLink) wants(c *channel) {
 
 // run keeps a stream open.
 func (l *nodeLink) run(ctx context.Context) {
-	for pause := reconnect; ctx.Err() == nil; pause = min(2*pause, reconnectMax) {
+	pause := backoff.New(reconnect, reconnectMax)
+	for {
 		start := time.Now()
 		err := l.stream(ctx)
 		if ctx.Err() != nil {
@@ -78,13 +80,10 @@ func (l *nodeLink) run(ctx context.Context) {
 		}
 		l.x.cfg.Logger.Debug("the stream of records to another node broke", "node", l.node, "err", err)
 		if time.Since(start) > time.Second {
-			pause = reconnect
+			pause.Reset()
 		}
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if pause.Wait(ctx) != nil {
+			return
 		}
 	}
 }

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -44,7 +43,7 @@ func (m *States) restored(ctx context.Context, sub *subject) (backend.State, err
 
 // retryRestore tries until it has succeeded, ctx ends or no other try can fix it.
 func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, began time.Time, try func() (T, error)) (out T, err error) {
-	pauses := &backoff.ExponentialBackOff{InitialInterval: restoreRetryFirst, MaxInterval: restoreRetryMax, Multiplier: 2, RandomizationFactor: 0.5}
+	pauses := backoff.New(restoreRetryFirst, restoreRetryMax)
 	var refusing time.Time // since when the storage refuses this node; zero: it does not
 	for {
 		storage.MeterOf(ctx).Restart(coordinator.FileBytes(sub.restore.Handles))
@@ -78,12 +77,10 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 				return out, Elsewhere{Address: address, Err: err}
 			}
 		}
-		pause := pauses.NextBackOff()
+		pause := pauses.Next()
 		log.Warn("the snapshot cannot be read now; restoring again", "in_seconds", pause.Seconds(), "err", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return out, ctx.Err()
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return out, err
 		}
 	}
 }

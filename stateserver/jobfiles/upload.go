@@ -6,8 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -129,26 +128,34 @@ func (p *Uploads) giveUp() *upload {
 // Files that a step has written are not written again.
 func WriteAgain(ctx context.Context, steps ...func() ([]*holdfastv1.StateHandle, error)) (all []*holdfastv1.StateHandle, err error) {
 	for _, step := range steps {
-		var failing time.Time // since when the storage does not answer; zero: it does
-		handles, err := backoff.Retry(ctx, func() ([]*holdfastv1.StateHandle, error) {
-			handles, err := step()
-			if err == nil {
-				return handles, nil
-			}
-			if failing.IsZero() {
-				failing = time.Now()
-			}
-			if !Transient(err) || time.Since(failing) > uploadPatience {
-				err = backoff.Permanent(err)
-			}
-			return nil, err
-		}, backoff.WithMaxElapsedTime(0))
+		handles, err := writePatiently(ctx, step)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, handles...)
 	}
 	return all, nil
+}
+
+// writePatiently runs one step of WriteAgain.
+func writePatiently(ctx context.Context, step func() ([]*holdfastv1.StateHandle, error)) ([]*holdfastv1.StateHandle, error) {
+	var firstFailure time.Time
+	pause := backoff.New(500*time.Millisecond, time.Minute)
+	for {
+		handles, err := step()
+		if err == nil {
+			return handles, nil
+		}
+		if firstFailure.IsZero() {
+			firstFailure = time.Now()
+		}
+		if !Transient(err) || time.Since(firstFailure) > uploadPatience {
+			return nil, err
+		}
+		if pause.Wait(ctx) != nil {
+			return nil, context.Cause(ctx)
+		}
+	}
 }
 
 // HandleOf returns the result of a step that writes one part, or nil if it wrote none.

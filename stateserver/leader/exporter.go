@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -103,7 +103,7 @@ type exportTask struct {
 	server  string             // that it works on
 	listed  bool
 	next    time.Time // no try before
-	pauses  *backoff.ExponentialBackOff
+	pauses  *backoff.Backoff
 	message string // the last failure that was told
 	// of deletions: since when the directory of the job is empty, as far as seen.
 	empty time.Time
@@ -117,8 +117,8 @@ type waitingTask struct {
 	try func(context.Context, *exportTask) error
 }
 
-func newPauses() *backoff.ExponentialBackOff {
-	return &backoff.ExponentialBackOff{InitialInterval: exportRetryFirst, MaxInterval: exportRetryMax, Multiplier: 2, RandomizationFactor: 0.5}
+func newPauses() *backoff.Backoff {
+	return backoff.New(exportRetryFirst, exportRetryMax)
 }
 
 // DeleteTopicsFunc deletes those topics of a sink that are among created. stays explains why a topic will never be deleted; after err, the
@@ -337,7 +337,7 @@ func (x *Exporter) finished(k taskKey) {
 		return
 	}
 	x.metrics.failures.WithLabelValues(string(k.kind)).Inc()
-	pause := t.pauses.NextBackOff()
+	pause := t.pauses.Next()
 	t.next = time.Now().Add(pause)
 	if m := t.err.Error(); m != t.message {
 		t.message = m

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -34,12 +35,10 @@ func (x *Exporter) exportSavepoint(ctx, lead context.Context, t *exportTask, e c
 		if err == nil || ctx.Err() != nil || storage.Permanent(err) || time.Since(began) > x.patience {
 			return x.exported(ctx, t, e, path, err, began)
 		}
-		pause := pauses.NextBackOff()
+		pause := pauses.Next()
 		x.log.Warn("a savepoint could not be written; trying again", "job", e.JobID, "checkpoint", e.CheckpointID, "in_seconds", pause.Seconds(), "err", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := backoff.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -30,7 +31,7 @@ const (
 
 // packAll packs the sink's waiting output as it piles up, until ctx ends (rule K6). It runs beside the publisher, which may be stuck.
 func (w *publication) packAll(ctx context.Context) {
-	pause := publish.NewPause(time.Second, publishPause)
+	pause := backoff.New(time.Second, publishPause)
 	for ctx.Err() == nil {
 		changed := w.Changed()
 		var entries []*holdfastv1.OutputUnit

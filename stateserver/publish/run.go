@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -27,7 +28,7 @@ const (
 //
 // Any number of calls with the same id may run at once, anywhere. They slow each other down, but do no harm.
 func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, log *slog.Logger) error {
-	p := &publisher{id: id, target: target, sink: s, tolerance: tolerance{Policy: policy}, log: log.With("sink", id), wait: NewPause(firstWait, longestWait)}
+	p := &publisher{id: id, target: target, sink: s, tolerance: tolerance{Policy: policy}, log: log.With("sink", id), wait: backoff.New(firstWait, longestWait)}
 	switch err := p.run(ctx); {
 	case errors.Is(err, errOver), errors.Is(err, ErrNotCurrent):
 		return nil
@@ -48,7 +49,7 @@ type publisher struct {
 	sink      Sink
 	tolerance tolerance
 	log       *slog.Logger
-	wait      *Pause
+	wait      *backoff.Backoff
 	// failures in a row, and when the first of them was.
 	failures int
 	failing  time.Time
@@ -88,7 +89,7 @@ func (p *publisher) run(ctx context.Context) error {
 		var asked *askError
 		switch {
 		case err == nil:
-			p.wait.reset()
+			p.wait.Reset()
 			p.failures = 0
 			if p.untold {
 				next.atMost = min(cmp.Or(next.atMost, patient), patient)

@@ -7,12 +7,12 @@ import (
 	"iter"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 )
 
 // RetryPolicy sets how long a failed call is retried. The zero value means DefaultRetry.
 type RetryPolicy struct {
-	Initial time.Duration // before the second try; it doubles, give or take a half
+	Initial time.Duration // before the second try; it doubles, and each delay is shortened at random by up to a half
 	Max     time.Duration // the longest time between two tries
 	Elapsed time.Duration // no new try after this time since the first
 }
@@ -29,26 +29,23 @@ func retry[T any](ctx context.Context, p RetryPolicy, f func() (T, error)) (T, e
 	if p == (RetryPolicy{}) {
 		p = DefaultRetry
 	}
-	var last error
-	v, err := backoff.Retry(ctx, func() (T, error) {
+	began := time.Now()
+	pause := backoff.New(p.Initial, p.Max)
+	for {
 		v, err := f()
-		last = err
-		if err != nil && Permanent(err) {
-			return v, backoff.Permanent(err)
+		if err == nil {
+			return v, nil
+		}
+		delay := pause.Next()
+		givesUp := Permanent(err) || time.Since(began)+delay >= p.Elapsed
+		if !givesUp && backoff.Sleep(ctx, delay) == nil {
+			continue
+		}
+		if cause := ctx.Err(); cause != nil && !errors.Is(err, cause) {
+			err = errors.Join(err, cause)
 		}
 		return v, err
-	}, backoff.WithBackOff(&backoff.ExponentialBackOff{
-		InitialInterval: p.Initial, MaxInterval: p.Max, Multiplier: 2, RandomizationFactor: 0.5,
-	}), backoff.WithMaxElapsedTime(p.Elapsed))
-	if err == nil {
-		return v, nil
 	}
-	if last == nil {
-		last = err // the context ended before the first try
-	} else if cause := ctx.Err(); cause != nil && !errors.Is(last, cause) {
-		last = errors.Join(last, cause)
-	}
-	return v, last
 }
 
 // Put writes one file by calling write, again from the beginning if it failed for

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -176,9 +177,8 @@ func (s *generations) ask(ctx context.Context) (*holdfastv1.AttachResponse, erro
 		if failures > s.addresses.Len() {
 			s.log("no answer to Attach, trying again: " + err.Error())
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(50*time.Millisecond<<min(failures, 5), time.Second)):
+		if backoff.Sleep(ctx, backoff.Delay(50*time.Millisecond, time.Second, failures)) != nil {
+			return nil, s.stop(ctx)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
@@ -111,6 +112,7 @@ func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, req
 		other.heard = func() { silent.Stop() }
 	}
 	var logged time.Time
+	pause := backoff.New(100*time.Millisecond, time.Second)
 	for i := 0; ; i++ {
 		address := addresses.At(i)
 		answer, err := e.submitTo(ctx, address, request)
@@ -132,14 +134,11 @@ func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, req
 			logged = time.Now()
 			e.Log.Warn("no answer to Submit, trying again", "address", address, "error", err)
 		}
-		wait := time.Duration(0)
-		if (i+1)%addresses.Len() == 0 {
-			wait = min(50*time.Millisecond<<min((i+1)/addresses.Len(), 5), time.Second)
+		if (i+1)%addresses.Len() != 0 {
+			continue // another address may answer at once
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(wait):
+		if err := pause.Wait(ctx); err != nil {
+			return nil, err
 		}
 	}
 }

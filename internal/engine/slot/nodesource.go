@@ -56,10 +56,7 @@ func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan, answer fun
 			failures = 1
 		}
 		if n := cfg.Addresses.Len(); failures%n == 0 {
-			select {
-			case <-time.After(min(minBackoff<<min(failures/n-1, 10), maxBackoff)):
-			case <-ctx.Done():
-			}
+			pauseAfterRound(ctx, failures/n-1)
 		}
 	}
 	return nil

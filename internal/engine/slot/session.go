@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -127,12 +127,13 @@ func (s *session) backOff(ctx context.Context) {
 	if rounds < 0 {
 		return
 	}
-	wait := min(minBackoff<<min(rounds, 10), maxBackoff)
-	wait = wait/2 + rand.N(wait/2+1)
-	select {
-	case <-time.After(max(wait, minBackoff)):
-	case <-ctx.Done():
-	}
+	pauseAfterRound(ctx, rounds)
+}
+
+// pauseAfterRound waits after every address has failed, or until ctx ends (rule 3.5).
+func pauseAfterRound(ctx context.Context, earlierRounds int) {
+	delay := max(backoff.Delay(minBackoff, maxBackoff, earlierRounds), minBackoff)
+	_ = backoff.Sleep(ctx, delay) // callers check ctx before they connect
 }
 
 // connect runs one stream to its end. Nil: there is nothing more to do.

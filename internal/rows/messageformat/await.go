@@ -6,8 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
@@ -18,7 +17,7 @@ func RegistryIsAway(err error) bool {
 
 // AwaitRegistry repeats a call of a format until the registry answers or ctx ends.
 func AwaitRegistry(ctx context.Context, log *slog.Logger, call func() error) error {
-	pause := backoff.ExponentialBackOff{InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.2, Multiplier: 2, MaxInterval: 10 * time.Second}
+	pause := backoff.New(100*time.Millisecond, 10*time.Second)
 	for logged := (time.Time{}); ctx.Err() == nil; {
 		err := call()
 		if !RegistryIsAway(err) {
@@ -28,9 +27,8 @@ func AwaitRegistry(ctx context.Context, log *slog.Logger, call func() error) err
 			log.Warn("waiting for the Schema Registry", "error", err)
 			logged = time.Now()
 		}
-		select {
-		case <-time.After(pause.NextBackOff()):
-		case <-ctx.Done():
+		if err := pause.Wait(ctx); err != nil {
+			return err
 		}
 	}
 	return ctx.Err()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
@@ -107,7 +108,7 @@ func (f *tableFile) ReadAt(p []byte, offset int64) (int, error) {
 // readPatiently applies rule F3: Pebble sees an error only when the state is lost or closing.
 func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 	l := f.life
-	for pause := retryFirst; ; pause = min(2*pause, retryMost) {
+	for failures := 0; ; failures++ {
 		began := time.Now()
 		err := f.read(l.ctx, p, offset)
 		switch {
@@ -128,10 +129,7 @@ func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 		if minute := began.Unix() / 60; l.warned.Swap(minute) != minute {
 			l.log.Warn("a subtask waits for a file of its checkpoint", "err", err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-l.ctx.Done():
-		}
+		_ = backoff.Sleep(l.ctx, backoff.Delay(retryFirst, retryMost, failures)) // the next read fails if the state is closing
 	}
 }
 

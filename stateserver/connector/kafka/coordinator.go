@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/holdfast-io/holdfast/stateserver/publish"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 )
 
 // The types of coordinators, as FindCoordinator numbers them.
@@ -40,7 +40,7 @@ const sleepingAnswer = 7 * time.Second
 // finds the error of an answer.
 func (k *coordinators) request(ctx context.Context, typ int8, req kmsg.Request, code func(kmsg.Response) int16) (kmsg.Response, error) {
 	step := kmsg.NameForKey(req.Key())
-	patience := publish.NewPause(5*time.Millisecond, 200*time.Millisecond)
+	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)
 	var refused time.Time // since when it is said to be elsewhere; zero: it is not
 	for began := time.Now(); ; {
 		asked := time.Now()

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
-	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
 // windowsOnTheirWay is how many windows may wait for answers while the next is filled.
@@ -138,7 +138,7 @@ func (o *outlet) deliver(node int32, d *delivery) error {
 
 // produce sends batches to a broker, and those again that it did not take.
 func (o *outlet) produce(node int32, batches []batch) error {
-	patience := publish.NewPause(5*time.Millisecond, 200*time.Millisecond)
+	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)
 	for began := time.Now(); ; {
 		left, why, err := o.request(node, batches)
 		switch {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/colinmarc/hdfs/v2"
 
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -84,15 +85,14 @@ func (w *writer) Commit() error {
 // whole but open.
 func (w *writer) close() error {
 	limit := time.Now().Add(replicatingLimit)
-	for wait := replicatingFirst; ; wait = min(2*wait, replicatingMost) {
+	pause := backoff.New(replicatingFirst, replicatingMost)
+	for {
 		err := w.file.Close()
 		if !hdfs.IsErrReplicating(err) || time.Now().After(limit) {
 			return err
 		}
-		select {
-		case <-w.ctx.Done():
-			return w.ctx.Err()
-		case <-time.After(wait):
+		if err := pause.Wait(w.ctx); err != nil {
+			return err
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 )
 
 // partition is one that is read.
@@ -108,7 +109,7 @@ func (p *partition) node(now time.Time) int32 {
 
 // pause puts off the next question after an error.
 func (p *partition) pause() {
-	wait := min(firstPause<<min(p.failures, 10), longestPause)
+	wait := backoff.Delay(firstPause, longestPause, p.failures)
 	p.failures++
 	p.notBefore = time.Now().Add(wait)
 }

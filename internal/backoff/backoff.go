@@ -1,0 +1,53 @@
+// Package backoff spaces out the tries of a call that keeps failing. Each delay is about twice as long as the one before, up to a limit.
+// Delays are random, so that callers who have failed together do not try again together.
+package backoff
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// Delay returns how long to wait after a failure, given the number of failures in a row before that one. The result lies between half and all
+// of the nominal delay, which starts at first and doubles up to most.
+func Delay(first, most time.Duration, earlierFailures int) time.Duration {
+	nominal := most
+	if first <= most>>earlierFailures {
+		nominal = first << earlierFailures
+	}
+	return nominal/2 + rand.N(nominal/2+1)
+}
+
+// Sleep waits for a delay. If ctx ends first, it returns the error of ctx.
+func Sleep(ctx context.Context, delay time.Duration) error {
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-timer.C:
+		return nil
+	}
+}
+
+// Backoff counts the failures in a row of one call. It is not safe for concurrent use.
+type Backoff struct {
+	first, most time.Duration
+	failures    int
+}
+
+// New returns a Backoff whose nominal delay starts at first and doubles up to most.
+func New(first, most time.Duration) *Backoff { return &Backoff{first: first, most: most} }
+
+// Next counts a failure, and returns the delay before the next try.
+func (b *Backoff) Next() time.Duration {
+	delay := Delay(b.first, b.most, b.failures)
+	b.failures++
+	return delay
+}
+
+// Wait counts a failure, and sleeps until the next try. If ctx ends first, it returns the error of ctx.
+func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) }
+
+// Reset forgets the failures.
+func (b *Backoff) Reset() { b.failures = 0 }
