@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
 // countFlags are those of both forms of bench count.
@@ -207,7 +208,7 @@ func (p *program) printTopics(r *bench.TopicReport) error {
 				x.Keys, x.Backend, interval, spread(x.IntervalRatio), spread(x.IntervalCoreRatio)))
 		}
 		t.Add(x.Keys, x.Peer, x.Backend, interval, perSecond(x.PerCoreSecond), toLoop, perSecond(x.PerOperatorSecond), perSecond(x.PerSecond),
-			fmt.Sprintf("%.1f", x.EntriesPerSecond.Median), each, render.Bytes(uint64(bytes)))
+			fmt.Sprintf("%.1f", x.EntriesPerSecond.Median), each, bytesize.Format(uint64(bytes)))
 	}
 	after := []string{"", fmt.Sprintf(
 		"%d records of %d bytes, the second half measured; %d partitions, compression %s, %d nodes; median of %d rounds (least to most)",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
 func (p *program) benchCutsCommand() *cobra.Command {
@@ -82,7 +83,7 @@ memory is read every 10 ms. In the end every entry of the savepoint is compared.
 				return err
 			}
 			t := render.Table{Header: []string{"STATE IN", "KEYS", "BEFORE", "PEAK", "GROWTH", "SAVEPOINT", "SECONDS"}}
-			t.Add(r.Backend, r.Keys, render.Bytes(r.Before), render.Bytes(r.Peak), render.Bytes(uint64(max(r.Growth, 0))), render.Bytes(r.FileBytes), fmt.Sprintf("%.1f", r.Seconds))
+			t.Add(r.Backend, r.Keys, bytesize.Format(r.Before), bytesize.Format(r.Peak), bytesize.Format(uint64(max(r.Growth, 0))), bytesize.Format(r.FileBytes), fmt.Sprintf("%.1f", r.Seconds))
 			return p.printBench(r.Machine, r, t)
 		})
 	})

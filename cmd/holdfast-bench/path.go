@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
 // perSecond, whole and spread are cells of a spread: the median, and the least and the most.
@@ -70,7 +71,7 @@ HOLDFAST_REDIS_SERVER. In the end every key is read and compared.`,
 				t.Add(p.Name, perSecond(p.PerSecond), spread(p.ClientCPU), spread(p.HostCPU))
 			}
 			after := []string{"", fmt.Sprintf("%d keys, %d slots, batches of %d, a cache of %s; median of %d rounds (least to most)",
-				r.Keys, r.Slots, r.Batch, render.Bytes(uint64(r.CacheBytes)), f.Rounds)}
+				r.Keys, r.Slots, r.Batch, bytesize.Format(uint64(r.CacheBytes)), f.Rounds)}
 			if r.RocksDBToPebble != nil {
 				after = append(after, fmt.Sprintf("rocksdb over the stream to Pebble embedded: %s of its rate, %s by processor time", spread(*r.RocksDBToPebble), spread(*r.RocksDBToPebbleCPU)))
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
 func (p *program) benchSlowCommand() *cobra.Command {
@@ -53,7 +54,7 @@ HOLDFAST_BENCH_OPERATOR names a program to run in place of this one's operator.`
 			}
 			t := render.Table{Header: []string{"FUNCTION", "CHECKPOINT", "SAVEPOINT", "MEMORY OF A NODE"}}
 			for _, x := range r.Rows {
-				t.Add(x.Function, took(x.CheckpointMs), took(x.SavepointMs), "+"+strings.TrimSpace(render.Bytes(x.NodeBytes)))
+				t.Add(x.Function, took(x.CheckpointMs), took(x.SavepointMs), "+"+strings.TrimSpace(bytesize.Format(x.NodeBytes)))
 			}
 			return p.printBench(r.Machine, r, t, "", fmt.Sprintf("%s a record, %d records before the function", f.Takes, f.Waiting))
 		})

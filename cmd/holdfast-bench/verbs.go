@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
@@ -209,7 +210,7 @@ the program and of the log, which the kernel takes back when it needs room.`,
 			}
 			t := render.Table{Header: []string{"NODE", "LEADS", "RESIDENT", "PEAK", "ANONYMOUS", "FILES"}}
 			for _, n := range r.Nodes {
-				t.Add(n.Name, n.Leader, render.Bytes(n.Resident), render.Bytes(n.Peak), render.Bytes(n.Anonymous), render.Bytes(n.File))
+				t.Add(n.Name, n.Leader, bytesize.Format(n.Resident), bytesize.Format(n.Peak), bytesize.Format(n.Anonymous), bytesize.Format(n.File))
 			}
 			return p.printBench(r.Machine, r, t, fmt.Sprintf("\n%d checkpoints of an empty job in %.0f s", r.Checkpoints, r.Seconds))
 		})
@@ -256,13 +257,13 @@ func (p *program) printCheckpoints(r *bench.CheckpointsReport) error {
 	curve := render.Table{Header: []string{"CHECKPOINTS", "SECONDS", "LOG INDEX", "RAFT.DB", "SNAPSHOTS", "", "RECORDS", "VERSIONS", "STATE", "DIRECTORY",
 		"RESIDENT", "ANONYMOUS", "FILES", "PEAK"}}
 	for _, x := range r.Curve {
-		curve.Add(x.Checkpoints, fmt.Sprintf("%.0f", x.Seconds), x.LogIndex, render.Bytes(x.LogBytes), x.SnapshotFiles, render.Bytes(x.SnapshotBytes),
-			render.Bytes(x.RecordBytes), x.Versions, render.Bytes(x.StateBytes), render.Bytes(x.DirectoryBytes),
-			render.Bytes(x.Resident), render.Bytes(x.Anonymous), render.Bytes(x.File), render.Bytes(x.Peak))
+		curve.Add(x.Checkpoints, fmt.Sprintf("%.0f", x.Seconds), x.LogIndex, bytesize.Format(x.LogBytes), x.SnapshotFiles, bytesize.Format(x.SnapshotBytes),
+			bytesize.Format(x.RecordBytes), x.Versions, bytesize.Format(x.StateBytes), bytesize.Format(x.DirectoryBytes),
+			bytesize.Format(x.Resident), bytesize.Format(x.Anonymous), bytesize.Format(x.File), bytesize.Format(x.Peak))
 	}
 	bounds := render.Table{Header: []string{"CURVE", "MOST", "BOUND", "3RD QUARTER", "4TH QUARTER", "WHERE THE BOUND COMES FROM"}}
 	for _, b := range r.Bounds {
-		size := func(n uint64) any { return render.Bytes(n) }
+		size := func(n uint64) any { return bytesize.Format(n) }
 		if b.Number {
 			size = func(n uint64) any { return n }
 		}

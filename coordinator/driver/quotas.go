@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -115,12 +116,12 @@ func (s *share) exceeded() *holdfastv1.Error {
 	if s.Resource == holdfastv1.Resource_RESOURCE_LOG_BYTES {
 		what, remedy = "of state in the Raft log", "Start the program with "+settingToGrow(s.largest.Spec)+", and it continues with its state"
 	}
-	text := fmt.Sprintf("the job has %s %s", sizeText(s.largestBytes), what)
+	text := fmt.Sprintf("the job has %s %s", bytesize.Format(s.largestBytes), what)
 	if s.Subject != coordinator.JobSubject+s.largest.Spec.Name {
-		text += fmt.Sprintf(", the largest part of the %s that %s have", sizeText(s.Used), coordinator.SubjectText(s.Subject))
+		text += fmt.Sprintf(", the largest part of the %s that %s have", bytesize.Format(s.Used), coordinator.SubjectText(s.Subject))
 	}
 	return coordinator.QuotaExceeded(s.Usage, fmt.Sprintf("%s, and the quota is %s. Nothing is lost. %s; or ask an administrator for `%s`, then run `holdfast resume`",
-		text, sizeText(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
+		text, bytesize.Format(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
 }
 
 // settingToGrow names the setting that moves a job's state out of the log. A job has no limit of its own if it named no backend.
@@ -132,16 +133,6 @@ func settingToGrow(spec *holdfastv1.JobSpec) string {
 		return "checkpoints (execution.checkpointing.interval, and a directory unless the nodes have one)"
 	}
 	return "a checkpoint directory (execution.checkpointing.dir)"
-}
-
-func sizeText(bytes uint64) string {
-	switch {
-	case bytes >= 1<<30:
-		return fmt.Sprintf("%.2f GiB", float64(bytes)/(1<<30))
-	case bytes >= 1<<20:
-		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-	}
-	return fmt.Sprintf("%d bytes", bytes)
 }
 
 // memoryWarnings lists the nodes whose memory budget is nearly used up, mostly by this job.

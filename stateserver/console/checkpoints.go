@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -65,7 +66,7 @@ func (j *job) checkpointLink(n uint64) cell {
 func (j *job) checkpointFacts(c checkpoint) []fact {
 	facts := []fact{
 		{"ID", j.checkpointLink(c.GetId())}, {"Status", c.status()}, {"Type", text(c.kind())}, {"Trigger time", text(moment(c.GetTriggeredMs()))},
-		{"End to end duration", c.duration()}, {"Acknowledged", c.acknowledged()}, {"State size", text(size(c.state))}, {"Changed", text(size(c.flushed))},
+		{"End to end duration", c.duration()}, {"Acknowledged", c.acknowledged()}, {"State size", text(bytesize.Format(c.state))}, {"Changed", text(bytesize.Format(c.flushed))},
 	}
 	for _, f := range []fact{
 		{"Path", code(c.GetExternalPath())}, {"Savepoint", code(c.GetSavepointPath())},
@@ -136,7 +137,7 @@ func historyPage(j *job, p *page, list *holdfastv1.ListCheckpointsResponse) {
 	for _, x := range list.GetCheckpoints() {
 		c := sumUp(x)
 		t.add(j.checkpointLink(c.GetId()), c.status(), text(c.kind()), c.acknowledged(), text(moment(c.GetTriggeredMs())), c.duration(),
-			text(size(c.state)), text(size(c.flushed)), text(size(c.uploaded)), text(size(c.inFlight)), yesNo(c.GetRetained()))
+			text(bytesize.Format(c.state)), text(bytesize.Format(c.flushed)), text(bytesize.Format(c.uploaded)), text(bytesize.Format(c.inFlight)), yesNo(c.GetRetained()))
 		if c.GetEndedMs() != 0 {
 			durations = append(durations, point{int64(c.GetId()), float64(max(c.GetEndedMs()-c.GetTriggeredMs(), 0)), c.status().Tone})
 			sizes = append(sizes, point{int64(c.GetId()), float64(c.state), c.status().Tone})
@@ -147,7 +148,7 @@ func historyPage(j *job, p *page, list *holdfastv1.ListCheckpointsResponse) {
 		slices.Reverse(sizes)
 		p.add(block{Title: "Recent checkpoints", Charts: []*chart{
 			barChart("End to end duration", durations, false, func(ms float64) string { return span(int64(ms)) }),
-			barChart("State size", sizes, true, func(n float64) string { return size(uint64(n)) }),
+			barChart("State size", sizes, true, func(n float64) string { return bytesize.Format(uint64(n)) }),
 		}})
 	}
 	p.add(block{Title: t.Name, Table: t, Note: "The history is in the replicated log: every node shows the same one, whichever leads."})
@@ -162,8 +163,8 @@ func summaryPage(_ *job, p *page, list *holdfastv1.ListCheckpointsResponse) {
 		}
 	}
 	row("End to end duration", s.GetEndToEndMs(), span)
-	row("State size", s.GetStateBytes(), size)
-	row("Changed since the checkpoint before", s.GetFlushedBytes(), size)
+	row("State size", s.GetStateBytes(), bytesize.Format)
+	row("Changed since the checkpoint before", s.GetFlushedBytes(), bytesize.Format)
 	p.add(t.card())
 }
 
@@ -214,8 +215,8 @@ func checkpointPage(j *job, p *page) error {
 			delay = text(micros(times.GetStartDelayUs()))
 		}
 		t.add(j.subtaskLink(a.GetOperatorUid(), a.GetSubtaskIndex()), text(span(a.GetAckedMs()-c.GetTriggeredMs())), delay,
-			known(times.AlignmentUs, micros), known(times.SyncUs, micros), known(times.AsyncUs, micros), text(size(a.GetStateBytes())),
-			text(size(a.GetFlushedBytes())), text(size(a.GetUploadedBytes())), text(size(a.GetInFlightBytes())), number(a.GetOutputRecords()))
+			known(times.AlignmentUs, micros), known(times.SyncUs, micros), known(times.AsyncUs, micros), text(bytesize.Format(a.GetStateBytes())),
+			text(bytesize.Format(a.GetFlushedBytes())), text(bytesize.Format(a.GetUploadedBytes())), text(bytesize.Format(a.GetInFlightBytes())), number(a.GetOutputRecords()))
 	}
 	p.add(block{Title: fmt.Sprintf("Checkpoint %d", n), Facts: j.checkpointFacts(c)[1:]}, t.compact().card())
 	if len(d.GetMissing()) > 0 {

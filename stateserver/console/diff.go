@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -83,7 +84,7 @@ func (r *reader) whole(o origin) (contents, error) {
 	})
 	if err == nil && !fits() {
 		return nil, refusal(http.StatusUnprocessableEntity, "The console compares states of up to %s keys and %s, and %s has more. The command “holdfast diff” compares savepoints of any size.",
-			count(maxComparedKeys), size(maxComparedBytes), o)
+			count(maxComparedKeys), bytesize.Format(maxComparedBytes), o)
 	}
 	return all, err
 }

@@ -118,17 +118,6 @@ func perSecond(n float64) string {
 
 func percent[T integer](n T) string { return fmt.Sprintf("%d %%", n) }
 
-func size(bytes uint64) string {
-	if bytes < 1024 {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	n, unit := float64(bytes)/1024, 0
-	for ; n >= 1024 && unit < 3; unit++ {
-		n /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", n, "KMGT"[unit])
-}
-
 // span returns a time in its two largest units.
 func span[T integer](milliseconds T) string {
 	ms := max(int64(milliseconds), 0)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
@@ -151,7 +152,7 @@ func shown(v any) cell {
 	whole := valueText(v)
 	c := cell{Text: cut(whole, shownLength), Code: true}
 	if c.Text != whole {
-		c.Note = "The export has all " + size(uint64(len(whole))) + "."
+		c.Note = "The export has all " + bytesize.Format(uint64(len(whole))) + "."
 	}
 	if _, isText := v.(string); isText {
 		c.Text = cmp.Or(plain(c.Text), `""`)

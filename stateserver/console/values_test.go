@@ -62,7 +62,7 @@ func TestExport_NoTextIsAFormula(t *testing.T) {
 
 func TestFormat_Figures(t *testing.T) {
 	for _, c := range [][2]string{
-		{count(-123456), "-123,456"}, {short(999.7), "1 k"}, {short(0.004), "0"}, {short(123456), "123 k"}, {size(1536), "1.5 KiB"},
+		{count(-123456), "-123,456"}, {short(999.7), "1 k"}, {short(0.004), "0"}, {short(123456), "123 k"},
 		{span(1500), "1.5 s"}, {span(3_660_000), "1 h 1 min"}, {behind(math.MinInt64), "at its beginning"}, {eventTime(math.MaxInt64), "end of time"},
 		{sentence("n1 is away"), "n1 is away."}, {sentence("no\x1b job"), `no\x1b job.`},
 	} {

@@ -39,14 +39,6 @@ func TestJSON_LeavesTextAsItIs(t *testing.T) {
 	}
 }
 
-func TestBytes_Units(t *testing.T) {
-	for n, want := range map[uint64]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 5 << 20: "5.0 MiB", 3 << 30: "3.0 GiB"} {
-		if got := Bytes(n); got != want {
-			t.Errorf("Bytes(%d) = %q, want %q", n, got, want)
-		}
-	}
-}
-
 func TestTime_ZeroIsADash(t *testing.T) {
 	if Time(0) != "-" || !strings.HasSuffix(Time(1489735311249), ".249") {
 		t.Fatalf("%q %q", Time(0), Time(1489735311249))

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -184,7 +185,7 @@ func descriptionTables(v descriptionView) []render.Table {
 				sizes.Add(name, z.Name, "-", "-", "-")
 				continue
 			}
-			sizes.Add(name, z.Name, z.Entries, render.Bytes(z.Bytes), z.limit())
+			sizes.Add(name, z.Name, z.Entries, bytesize.Format(z.Bytes), z.limit())
 		}
 		for _, p := range s.Positions {
 			if readsFiles[s.OperatorUID] && p.NextOffset == 0 { // a file source has a fixed number of splits, however few its files
@@ -198,7 +199,7 @@ func descriptionTables(v descriptionView) []render.Table {
 
 // limit is that of a state, and from 80 % on how full it is.
 func (z stateSizeView) limit() string {
-	text := render.Bytes(z.LimitBytes)
+	text := bytesize.Format(z.LimitBytes)
 	if z.LimitBytes > 0 && z.Bytes*5 > z.LimitBytes*4 {
 		text += fmt.Sprintf(", %d %% full", z.Bytes*100/z.LimitBytes)
 	}

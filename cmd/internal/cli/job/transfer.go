@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
-	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -38,12 +38,12 @@ func (a *Commands) writeTransfers(w io.Writer, subtasks []subtaskView) {
 		if n++; n > shownTransfers {
 			continue
 		}
-		label, checkpoint, done := "restoring", s.RestoredCheckpoint, render.Bytes(t.Bytes)
+		label, checkpoint, done := "restoring", s.RestoredCheckpoint, bytesize.Format(t.Bytes)
 		if t.UploadCheckpoint != 0 {
 			label, checkpoint = "uploading", t.UploadCheckpoint
 		}
 		if t.TotalBytes >= t.Bytes && t.TotalBytes > 0 {
-			done += " of " + render.Bytes(t.TotalBytes)
+			done += " of " + bytesize.Format(t.TotalBytes)
 		}
 		if t.Entries > 0 {
 			done += ", " + view.Plural(t.Entries, "entry", "entries")

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
@@ -280,7 +281,7 @@ func (a *Commands) printStates(list []stateView) error {
 			entries = fmt.Sprint(*s.Entries)
 		}
 		if s.Bytes != nil {
-			size = render.Bytes(*s.Bytes)
+			size = bytesize.Format(*s.Bytes)
 		}
 		t.Add(s.UID, s.Name, s.text, entries, size)
 	}

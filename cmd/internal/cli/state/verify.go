@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -71,7 +72,7 @@ func (a *Commands) verify(ctx context.Context, path string) error {
 			}
 			fmt.Fprintln(w)
 		}
-		_, err := fmt.Fprintf(w, "%s: _metadata and %d further files with %s were checked: %d problems\n", path, v.Files, render.Bytes(v.Bytes), len(v.Problems))
+		_, err := fmt.Fprintf(w, "%s: _metadata and %d further files with %s were checked: %d problems\n", path, v.Files, bytesize.Format(v.Bytes), len(v.Problems))
 		return err
 	})
 	if err == nil && len(v.Problems) > 0 {

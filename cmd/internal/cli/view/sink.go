@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -98,5 +99,5 @@ func (s *Sink) Row() []any {
 	if s.Opened {
 		published = DashZero(s.Published)
 	}
-	return []any{s.Name(), published, s.Units, s.Records, render.Bytes(s.Bytes), DashZero(s.Border), NodeText(s.NodeName, s.NodeID), problem}
+	return []any{s.Name(), published, s.Units, s.Records, bytesize.Format(s.Bytes), DashZero(s.Border), NodeText(s.NodeName, s.NodeID), problem}
 }

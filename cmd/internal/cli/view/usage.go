@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -37,7 +38,7 @@ func (u Usage) Amount(n uint64) string {
 	if u.Resource == "subtasks" {
 		return fmt.Sprint(n)
 	}
-	return render.Bytes(n)
+	return bytesize.Format(n)
 }
 
 // Percent returns the used share of the limit.
