@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -37,14 +36,14 @@ func (k *Key) read(text string) (reflect.Value, error) {
 		v.SetString(text)
 	case "bool":
 		var b bool
-		b, err = readBool(text)
+		b, err = flinkunits.ParseBool(text)
 		v.SetBool(b)
 	case "number":
 		var n uint64
 		if k.zeroWord != "" && strings.EqualFold(strings.TrimSpace(text), k.zeroWord) {
 			break
 		}
-		if n, err = readNumber(text, t.Bits()); err != nil && k.zeroWord != "" {
+		if n, err = flinkunits.ParseUint(text, t.Bits()); err != nil && k.zeroWord != "" {
 			err = fmt.Errorf("%q is neither a whole number nor %s", text, k.zeroWord)
 		} else if n == 0 && k.zeroWord != "" {
 			err = fmt.Errorf("0 is below the least value, %s", k.Min)
@@ -89,27 +88,6 @@ func (k *Key) parseFlag(text string) (reflect.Value, error) {
 	return v, err
 }
 
-func readBool(text string) (bool, error) {
-	switch strings.ToLower(strings.TrimSpace(text)) {
-	case "true":
-		return true, nil
-	case "false":
-		return false, nil
-	}
-	return false, fmt.Errorf("%q is neither true nor false", text)
-}
-
-func readNumber(text string, bits int) (uint64, error) {
-	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, bits)
-	if errors.Is(err, strconv.ErrRange) {
-		return 0, fmt.Errorf("%s is above the largest value, %d", text, uint64(math.MaxUint64)>>(64-bits))
-	}
-	if err != nil {
-		return 0, fmt.Errorf("%q is not a whole number from 0", text)
-	}
-	return n, nil
-}
-
 // word finds the one of Values that the text spells.
 func (k *Key) word(text string) (string, error) {
 	if k.syntax == "directory" {
@@ -145,7 +123,7 @@ func (k *Key) word(text string) (string, error) {
 
 // readJoin reads true, false or a list of addresses.
 func readJoin(text string) (string, error) {
-	if b, err := readBool(text); err == nil {
+	if b, err := flinkunits.ParseBool(text); err == nil {
 		return strconv.FormatBool(b), nil
 	}
 	var out []string

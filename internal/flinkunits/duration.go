@@ -1,6 +1,5 @@
-// Package flinkunits reads and writes durations and sizes as Flink's
-// configuration does (TimeUtils and MemorySize), so that a value can be copied
-// from one to the other.
+// Package flinkunits parses the values of settings: durations, sizes, whole numbers and booleans. It reads and writes them as Flink's
+// configuration does (TimeUtils and MemorySize), so that a value can be copied from one to the other.
 package flinkunits
 
 import (

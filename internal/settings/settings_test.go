@@ -41,7 +41,7 @@ func TestFill_NamesTheMistake(t *testing.T) {
 	for _, c := range [][3]string{
 		{"tabel", "x", "did you mean table?"}, {"mode", "x", "did you mean sink.mode?"}, {"something", "", "the properties are time-zone, table"},
 		{"table", "", "table is required"}, {"sink.mode", "x", "one of append, upsert"}, {"wait", "1", "at least 1 s"},
-		{"size", "1gb", "at most 1 mb"}, {"count", "1.5", "whole number"}, {"sync", "2", "true, false"}, {"time-zone", "Local", "such as UTC"},
+		{"size", "1gb", "at most 1 mb"}, {"count", "1.5", "whole number"}, {"sync", "2", "neither true nor false"}, {"time-zone", "Local", "such as UTC"},
 	} {
 		properties := map[string]string{"table": "t"}
 		properties[c[0]] = c[1]

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -40,8 +39,7 @@ func (k Key) set(text string) (err error) {
 	case *int, *int64, *time.Duration, *flinkunits.Size:
 		return k.setNumber(text)
 	case *bool:
-		text, err = choose(text, "true", "false")
-		*field = text == "true"
+		*field, err = flinkunits.ParseBool(text)
 	case *[]string:
 		*field = list(text)
 	case **time.Location:
@@ -86,11 +84,7 @@ func (k Key) number(text string) (int64, error) {
 		size, err := flinkunits.ParseSize(text)
 		return int64(size), err
 	}
-	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, k.field.Type().Bits())
-	if err != nil {
-		return 0, fmt.Errorf("must be a whole number, got %.100q", text)
-	}
-	return n, nil
+	return flinkunits.ParseInt(text, k.field.Type().Bits())
 }
 
 func list(text string) []string {
