@@ -3,8 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { refuse } from "./codecs.js"
 import type { Codec } from "./columns.js"
 import { copy } from "./copies.js"
-import { type Edge, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
+import { type Edge, placed, Tap, Vertex } from "./graph.js"
 import type { Instance } from "./instance.js"
+import type { OperatorOptions } from "./options.js"
 
 /** The function of `mapAsync`. `signal` aborts at the timeout, or when the result is no longer needed. */
 export type AsyncFunction<T, R> = (value: T, signal: AbortSignal) => PromiseLike<R>

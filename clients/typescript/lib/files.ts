@@ -1,12 +1,9 @@
 import { resolve, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { refuse } from "./codecs.js"
-import { interval, type Properties, propertiesOf, type SinkFormat, type SourceFormat } from "./formats.js"
+import { interval, type Properties, propertiesOf, type SourceFormat } from "./formats.js"
 import type { ConnectorSink, ConnectorSource } from "./generated/simple.js"
-import type { OperatorOptions } from "./graph.js"
-
-/** A path, relative to the working directory, or a URL such as `s3://lake/orders`. It must be below `connector.allowed-roots`. */
-type Path = string | URL
+import type { FileSinkOptions, OperatorOptions, Path } from "./options.js"
 
 /** Which files a source reads (docs/files.md). */
 export interface FileSourceOptions<T> extends OperatorOptions {
@@ -15,20 +12,6 @@ export interface FileSourceOptions<T> extends OperatorOptions {
   format: SourceFormat<T>
   /** How often to look for new files, in ms or as in `"10 s"`. Without it, the source ends when it has read all files. */
   watch?: number | string
-  properties?: Properties
-}
-
-/** Where and when a sink writes files (docs/files.md). */
-export interface FileSinkOptions<T> extends OperatorOptions {
-  /** The directory. */
-  path: Path
-  format: SinkFormat<T>
-  /** Makes subdirectories for columns or functions of time: `["country", "hour(at)"]`. */
-  partitionBy?: string | string[]
-  /** How long rows wait for their file at most, in ms or as in `"5 min"`, which is the default. */
-  rollover?: number | string
-  /** Rows are written once they make this size, in bytes or as in `"128 mb"`, which is the default. */
-  fileSize?: number | string
   properties?: Properties
 }
 

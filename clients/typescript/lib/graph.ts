@@ -3,18 +3,8 @@ import type { Codec } from "./columns.js"
 import { copy } from "./copies.js"
 import { type DeepPartial, type Input, Step } from "./generated/simple.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
-import { type RecordErrorAction, recordErrors } from "./policies.js"
-
-/** The options that every operator accepts. */
-export interface OperatorOptions {
-  /** The id under which state and positions are stored. It must stay the same from one version of a program to the next. */
-  uid?: string
-  parallelism?: number
-  /** The number of key groups. */
-  maxParallelism?: number
-  /** What happens when this operator's code throws. It overrides the job's policy. */
-  onRecordError?: RecordErrorAction
-}
+import type { OperatorOptions, RecordErrorAction } from "./options.js"
+import { recordErrors } from "./policyspec.js"
 
 export type Edge = Partial<Input> & { from: Vertex }
 export type Next<T> = (value: T, at: Instance) => Pending

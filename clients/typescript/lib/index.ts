@@ -6,7 +6,7 @@ export { boolean, bytes, float64, int64, integer, json, string, structured } fro
 export type { Codec, Encoded } from "./columns.js"
 export type { Committed } from "./committed.js"
 export type { CursorSource, Page, PageRequest } from "./cursors.js"
-export type { FileSinkOptions, FileSourceOptions } from "./files.js"
+export type { FileSourceOptions } from "./files.js"
 export type {
   CsvOptions,
   Format,
@@ -19,12 +19,12 @@ export type {
   TextOptions,
 } from "./formats.js"
 export { csv, debezium, jsonLines, parquet, registry, textLines } from "./formats.js"
-export type { OperatorOptions } from "./graph.js"
 export type { Context, SideOutput, Timer } from "./instance.js"
 export { attach, type Job, type JobOptions, operator, type Sink } from "./job.js"
-export type { KafkaMessage, KafkaOffsets, KafkaRecord, KafkaSinkOptions, KafkaSourceOptions } from "./kafka.js"
+export type { KafkaMessage, KafkaOffsets, KafkaRecord, KafkaSourceOptions } from "./kafka.js"
 export type { Counter, Histogram, MetricGroup } from "./metrics.js"
-export { type RecordErrorAction, type RetryOptions, retry } from "./policies.js"
+export type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction, RetryOptions } from "./options.js"
+export { retry } from "./policies.js"
 export type { PostgresSinkOptions } from "./postgres.js"
 export type { Logger } from "./probe.js"
 export type { ProcessFunction, ProcessOptions } from "./process.js"

@@ -15,7 +15,8 @@ import {
   TimerOperation,
 } from "./generated/simple.js"
 import type { MetricGroup } from "./metrics.js"
-import { declines, type RecordErrorAction, UnreadableRow } from "./policies.js"
+import type { RecordErrorAction } from "./options.js"
+import { declines, UnreadableRow } from "./policies.js"
 import { CLOSED, IDLE, type Logger, Probe } from "./probe.js"
 import { References } from "./references.js"
 import { checkSize, Reply } from "./reply.js"

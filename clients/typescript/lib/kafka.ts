@@ -1,16 +1,9 @@
 import { instant, refuse, string } from "./codecs.js"
 import { type Encoded, pack, pairs, toBuffer, unpack } from "./columns.js"
 import type { DeepPartial, KafkaSink, KafkaSource, Offsets } from "./generated/simple.js"
-import type { OperatorOptions } from "./graph.js"
 import type { Instance } from "./instance.js"
+import type { KafkaOptions, KafkaSinkOptions } from "./options.js"
 import type { Row } from "./reply.js"
-
-/** How the nodes reach Kafka: they connect to it, and the program does not. */
-export interface KafkaOptions extends OperatorOptions {
-  bootstrapServers: string
-  /** Kafka properties from docs/kafka.md, such as `security.protocol`. */
-  properties?: Record<string, string>
-}
 
 /** A place in each partition: an end, the group's offsets, a time, or given offsets. */
 export type KafkaOffsets = "earliest" | "latest" | "committed" | Date | { topic: string; partition: number; offset: bigint }[]
@@ -27,14 +20,6 @@ export interface KafkaSourceOptions extends KafkaOptions {
   start?: KafkaOffsets
   /** Where the source stops reading. Setting it makes the source bounded. */
   stop?: KafkaOffsets
-}
-
-/** Where a sink writes. */
-export interface KafkaSinkOptions extends KafkaOptions {
-  /** The topics. Records that name none go to the first. With exactly-once, records may name only these. */
-  topics: string | string[]
-  /** The default is `none`. The others need checkpoints. */
-  guarantee?: "none" | "at-least-once" | "exactly-once"
 }
 
 /** A record that was read. A null value is a deleted row. */

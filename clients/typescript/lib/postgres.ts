@@ -1,7 +1,7 @@
 import type { Change, Changed } from "./changes.js"
 import { type FormatOptions, propertiesOf, rowProperties } from "./formats.js"
 import type { ConnectorSink } from "./generated/simple.js"
-import type { OperatorOptions } from "./graph.js"
+import type { OperatorOptions } from "./options.js"
 import type { Row } from "./reply.js"
 import { printRow } from "./rowjson.js"
 import { asObject } from "./rows.js"

@@ -1,7 +1,8 @@
 import type { Codec } from "./columns.js"
 import { StateKind } from "./generated/simple.js"
-import { after, type Edge, each, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
+import { after, type Edge, each, placed, Tap, Vertex } from "./graph.js"
 import type { Context, Instance, Timer } from "./instance.js"
+import type { OperatorOptions } from "./options.js"
 import { type Declarations, isKeyed, type States, specs } from "./state.js"
 
 /**

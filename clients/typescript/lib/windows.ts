@@ -1,7 +1,7 @@
 import { duration, instant } from "./codecs.js"
 import { type DeepPartial, type Join, JoinKind, type WindowAssigner } from "./generated/simple.js"
-import type { OperatorOptions } from "./graph.js"
 import type { SideOutput } from "./instance.js"
+import type { OperatorOptions } from "./options.js"
 
 /**
  * Which windows there are, in ms: of a `size`, sessions that end after a `gap`, or of a `count` of values. With `slide` they overlap.
