@@ -57,7 +57,7 @@ func SinkCommitted[T any](s *DataStream[T], uid string, write func(context.Conte
 		g.Problem(fmt.Errorf("sink %q needs a function", uid))
 	}
 	chain.SinkTo(s.stream, uid, chain.ConnectorSink{Connector: chain.ProgramConnector, Target: uid}, ToRow[T])
-	g.Nodes[len(g.Nodes)-1].Deliver = func(ctx context.Context, m *simplev1.DeliverResponse) *simplev1.DeliverRequest {
+	g.Nodes[len(g.Nodes)-1].Sink.Deliver = func(ctx context.Context, m *simplev1.DeliverResponse) *simplev1.DeliverRequest {
 		rejections, err := chain.Recovered(func() ([]*simplev1.Rejection, error) { return deliver(ctx, m, write) })
 		if err != nil {
 			return &simplev1.DeliverRequest{Failure: shortReason(err.Error())}

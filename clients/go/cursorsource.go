@@ -53,7 +53,7 @@ func FromCursorSource[T any](env *StreamExecutionEnvironment, uid string, src Cu
 	p.codecs.New = func() any { c, _ := edgecodec.New[T](); return &c }
 	open := func(source.OpenOptions) (cursorsource.Pages, error) { return p, nil }
 	s := FromSource(env, uid, &cursorsource.Source{UID: uid, Discovery: src.DiscoveryInterval, Splits: p.splits, OpenPages: open}, p.decode)
-	s.stream.Node.Original = func(r Record) Record {
+	s.stream.Node.Source.Original = func(r Record) Record {
 		if v, err := p.decode(r); err == nil {
 			r.Value = chain.Legible(v)
 		}

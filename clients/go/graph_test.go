@@ -71,7 +71,7 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 		{"nil key", "KeyBy needs", func(env *StreamExecutionEnvironment) { KeyBy[int64](numbers(env, "s"), nil) }},
 		{"nil source", "needs a source", func(env *StreamExecutionEnvironment) {
 			FromSource[string](env, "s", (*datagen.Source)(nil), SimpleStringSchema)
-			env.job.Nodes[0].Source = datagen.NewSource(datagen.Options{})
+			env.job.Nodes[0].Source.Connector = datagen.NewSource(datagen.Options{})
 		}},
 		{"state twice", "two states", func(env *StreamExecutionEnvironment) {
 			Map(KeyBy(numbers(env, "s"), constant), "m", &stateful{names: []string{"a", "a"}})

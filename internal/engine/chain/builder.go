@@ -75,7 +75,7 @@ func (p *program) NewTask(rt *slot.Runtime) (slot.Task, error) {
 	case len(rt.Inputs()) > 0:
 		b.Task.head, err = n.receive(b)
 	default:
-		b.Task.head, err = n.Build(b)
+		b.Task.head, err = n.Source.Build(b)
 	}
 	if err == nil && t.Guard != nil {
 		b.Task.Guard.fanOut = fanOutBefore(n, map[*Node]bool{})

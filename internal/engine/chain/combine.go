@@ -47,7 +47,7 @@ var errCombined = errors.New("a record has more bytes than its value needs: anot
 
 // noteCombined keeps what follows the value of the current record, which goes to the head of the chain.
 func (t *Task) noteCombined(head *Node, b []byte) error {
-	if head.Combining == nil || len(b) != combinedBytes {
+	if head.combining() == nil || len(b) != combinedBytes {
 		return errCombined
 	}
 	t.combined = append(t.combined, make([]Combined, max(t.Record+1-len(t.combined), 0))...)
@@ -95,7 +95,7 @@ type group[T any] struct {
 
 func combiningInput[T any](b *Builder, here Place, c consumer[T], send func(T, *Combined) error) func(T) error {
 	s := &combiningStage[T]{
-		here: here, key: c.by.Encode, combiner: c.to.Combining.New().(Combiner[T]), form: c.to.Combining.Form, send: send,
+		here: here, key: c.by.Encode, combiner: c.to.combining().New().(Combiner[T]), form: c.to.combining().Form, send: send,
 		places: map[uint64]int{}, seed: maphash.MakeSeed(),
 	}
 	s.task, s.call = b.Task, s.add

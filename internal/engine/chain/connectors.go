@@ -73,15 +73,18 @@ func Appends(s sink.Sink) bool {
 
 // hasSourceState reports whether the operator is a source with an operator state.
 func (n *Node) hasSourceState() bool {
-	_, here := n.Source.(source.Stateful)
-	_, onNodes := n.Source.(connectorForNodes)
+	if n.Source == nil {
+		return false
+	}
+	_, here := n.Source.Connector.(source.Stateful)
+	_, onNodes := n.Source.Connector.(connectorForNodes)
 	return here || onNodes
 }
 
 // ImpliesCheckpoints reports whether the job has a source or a sink for which it takes checkpoints without being told to.
 func (g *Graph) ImpliesCheckpoints() bool {
 	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
-	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.Sink) }) ||
+	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.SinkConnector()) }) ||
 		slices.ContainsFunc(actions, func(a ErrorAction) bool { return isConnectorSink(a.sink) })
 }
 

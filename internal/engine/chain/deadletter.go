@@ -28,11 +28,11 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 	}) {
 		d := nodes[route]
 		if opened[d] == nil {
-			out, err := b.OpenSink(d.UID, d.Sink, d.SinkSpec)
+			out, err := b.OpenSink(d.UID, d.Sink.Connector, d.Sink.Spec)
 			if err != nil {
 				return nil, err
 			}
-			if opened[d] = out; isConnectorSink(d.Sink) {
+			if opened[d] = out; isConnectorSink(d.Sink.Connector) {
 				opened[d] = rowLetters{out}
 			}
 		}

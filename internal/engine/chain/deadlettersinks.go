@@ -30,7 +30,7 @@ func (g *Graph) AddDeadLetters() error {
 	heads, longest := g.heads(func(*Node) bool { return true }), g.heads(func(*Node) bool { return false })
 	operators := slices.Clone(g.Nodes)
 	for _, n := range operators {
-		if n.deadLetters != nil || heads[n] != n || n.Sink != nil || n.Elsewhere != nil || n.OnNodes != nil {
+		if n.deadLetters != nil || heads[n] != n || n.SinkConnector() != nil || n.Elsewhere != nil || n.RunsOnNodes() {
 			continue
 		}
 		if err := g.addLetterSinks(n, "", n.UID, g.RecordErrorAction()); err != nil {
@@ -72,20 +72,21 @@ func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) er
 	}
 	byPlace := map[string]*Node{}
 	for _, src := range sourcesOf(head, map[*Node]bool{}) {
-		to, err := g.deadLetterSink(a, src.Source)
+		to, err := g.deadLetterSink(a, src.Source.Connector)
 		if err != nil {
 			return fmt.Errorf("dead letters of source %q: %w", src.UID, err)
 		}
 		place, uid := "", name+"-dead-letters"
 		if a.topic != "" { // it is on the cluster of the source
-			spec, _ := src.Source.Spec()
+			spec, _ := src.Source.Connector.Spec()
 			place = spec.Properties[bootstrapServers]
 		}
 		if byPlace[place] == nil {
 			if len(byPlace) > 0 {
 				uid = name + "-" + src.UID + "-dead-letters"
 			}
-			byPlace[place] = g.Add(&Node{UID: uid, Name: "Sink: " + uid, Ends: true, takesLetters: true, Inputs: []Edge{{From: head, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}}, Sink: to})
+			input := Edge{From: head, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}
+			byPlace[place] = g.Add(&Node{UID: uid, Name: "Sink: " + uid, Ends: true, Inputs: []Edge{input}, Sink: &Sink{Connector: to, takesLetters: true}})
 		}
 		head.deadLetters[letterRoute{owner, src.UID}] = byPlace[place]
 	}

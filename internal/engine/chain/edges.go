@@ -240,7 +240,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		return out.PutRow(k, value, b.Task.Timestamp(), subtask, from)
 	}
 	// What a failed record has added to an accumulator cannot be taken back.
-	if c.to.Combining != nil && c.to.Combining.New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
+	if c.to.combining() != nil && c.to.combining().New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
 		return combiningInput(b, here, c, send), nil
 	}
 	return UnkeyedInput(b, direct, func(v T) error { return send(v, nil) }), nil

@@ -65,14 +65,14 @@ func HasTimeColumn(s *simplev1.Step) bool {
 
 // Step describes the source for the nodes.
 func (s *NodeSource) Step() *simplev1.Step {
-	switch src := s.node.Source.(type) {
+	switch src := s.node.Source.Connector.(type) {
 	case kafkaForNodes:
 		if k := src.ForNodes(); k != nil {
 			return &simplev1.Step{Uid: s.node.UID, Kind: &simplev1.Step_KafkaSource{KafkaSource: k}}
 		}
 	case connectorForNodes:
 		c := src.ForNodes(s.row)
-		if s.node.Watermarks != nil {
+		if s.node.Source.Watermarks != nil {
 			c.Watermarks = &simplev1.Watermarks{} // the job's specification has the strategy
 		}
 		return &simplev1.Step{Uid: s.node.UID, Kind: &simplev1.Step_ConnectorSource{ConnectorSource: c}}
@@ -101,7 +101,7 @@ func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 // stream's operator is said of the source, and this one follows.
 func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T, error)) *Stream[T] {
 	n := env.Add(&Node{UID: src.UID + "-records", Name: "Records: " + src.UID, StartsChain: true, Ends: true, Single: true})
-	s, remote := StreamOf[T](env, n), src.OnNodes
+	s, remote := StreamOf[T](env, n), src.Source.OnNodes
 	s.Node = src
 	remote.assign = func(r source.Record) (int64, error) {
 		v, err := deserialize(r)
@@ -194,12 +194,12 @@ func (g *Graph) checkOnNodes() (errs []error) {
 	for _, n := range g.Nodes {
 		if slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
 			for _, src := range sourcesOf(n, map[*Node]bool{}) {
-				if src.OnNodes != nil {
+				if src.RunsOnNodes() {
 					refuse(src, fmt.Sprintf("KeyByCoPartitioned cannot chain operator %q to it: use KeyBy", n.UID))
 				}
 			}
 		}
-		if n.OnNodes != nil && n.Watermarks.GetOwnTimestamps() && n.Assigns != n {
+		if n.RunsOnNodes() && n.Source.Watermarks.GetOwnTimestamps() && n.Source.Assigns != n {
 			refuse(n, "its timestamp assigner must directly follow FromSource")
 		}
 	}

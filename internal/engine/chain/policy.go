@@ -93,7 +93,7 @@ func (g *Graph) CheckPolicies() error {
 			errs = append(errs, fmt.Errorf("OnRecordErrorOf names the operator %q, which the job does not have", uid))
 		case g.Nodes[i].Elsewhere != nil:
 			errs = append(errs, fmt.Errorf("operator %q runs in another program, so this program cannot set its action for failed records", uid))
-		case g.Nodes[i].OnNodes != nil:
+		case g.Nodes[i].RunsOnNodes():
 			g.Policies[g.Nodes[i+1].UID] = g.Policies[uid]
 		}
 		errs = append(errs, g.Policies[uid].check())

@@ -16,7 +16,7 @@ func (s *Stream[T]) PrintTo(w io.Writer) {
 	if IsNilValue(w) {
 		s.Graph.Problem(errors.New("PrintTo needs a writer"))
 	}
-	n := s.Graph.Add(&Node{UID: s.Graph.FreeUID(s.Parts[0].out.Node.UID + "-print"), Name: "Sink: Print", Ends: true, Writes: true})
+	n := s.Graph.Add(&Node{UID: s.Graph.FreeUID(s.Parts[0].out.Node.UID + "-print"), Name: "Sink: Print", Ends: true, Sink: &Sink{}})
 	lines := s.Graph.writer(w)
 	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
 		p := &printer[T]{out: &slot.Output{W: lines}, tap: b.Task.Tap(n.UID)}

@@ -14,15 +14,15 @@ const mostLag = 1 << 60
 
 // closesByEventTime reports whether the operator is a window or a window join of event time.
 func (n *Node) closesByEventTime() bool {
-	w := n.Definition.GetWindows()
+	w := n.Definition().GetWindows()
 	return w != nil && w.GetCount() == 0 && !w.GetProcessingTime()
 }
 
-func (n *Node) is(kind holdfastv1.OperatorKind) bool { return n.Definition.GetKind() == kind }
+func (n *Node) is(kind holdfastv1.OperatorKind) bool { return n.Definition().GetKind() == kind }
 
 // isStateless reports whether the operator is a function whose output keeps the stamps of its input.
 func (n *Node) isStateless() bool {
-	return len(n.Inputs) > 0 && !n.Keyed() && !n.Opaque && !n.Writes && n.Sink == nil && n.Elsewhere == nil && !n.Attached
+	return len(n.Inputs) > 0 && !n.Keyed() && !n.Opaque && n.Sink == nil && n.Elsewhere == nil && !n.Attached
 }
 
 // passesOn reports whether the stamps and withdrawals of an input are passed on to the operator's output.
@@ -32,11 +32,11 @@ func (n *Node) passesOn(in *Edge) bool {
 
 // takesWithdrawals reports whether the operator can take back what it has done with a value.
 func (n *Node) takesWithdrawals() bool {
-	return n.Finalizes || n.upserts() || n.closesByEventTime() || n.Definition != nil && n.Definition.GetWindows() == nil
+	return n.finalizes() || n.upserts() || n.closesByEventTime() || n.Definition() != nil && n.Definition().GetWindows() == nil
 }
 
 // upserts reports whether the operator is a sink that writes rows by their keys.
-func (n *Node) upserts() bool { return !n.takesLetters && hasKey(n.Sink) }
+func (n *Node) upserts() bool { return !n.takesLetters() && hasKey(n.SinkConnector()) }
 
 // HasProvisionalInput reports whether provisional values can reach the operator.
 func (n *Node) HasProvisionalInput() bool {
@@ -46,12 +46,12 @@ func (n *Node) HasProvisionalInput() bool {
 // emitsProvisional reports whether an output of the operator can have provisional values. Its inputs must have been planned.
 func (n *Node) emitsProvisional(side bool) bool {
 	switch {
-	case side && n.Definition != nil: // late records
+	case side && n.Definition() != nil: // late records
 		return false
 	case n.closesByEventTime(), n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF):
 		return true
 	case n.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN):
-		return n.Definition.GetLeftOuter() || n.HasProvisionalInput()
+		return n.Definition().GetLeftOuter() || n.HasProvisionalInput()
 	}
 	return slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.provisional && n.passesOn(&in) })
 }
@@ -100,17 +100,18 @@ func (g *Graph) planWithdrawals(n *Node) {
 		if !in.Table || !n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN) {
 			n.lag = max(n.lag, min(in.From.lag+g.ownLag(in.From), mostLag))
 		}
-		if n.Finalizes && n.MaxParallel == 0 { // it may share its chain, and so its key groups, with a keyed operator
+		if n.finalizes() && n.MaxParallel == 0 { // it may share its chain, and so its key groups, with a keyed operator
 			n.MaxParallel = in.From.keyGroups()
 		}
 	}
 	for _, sink := range g.Nodes {
-		if n.FollowsSink != "" && sink.UID == n.FollowsSink {
+		if n.Source != nil && n.Source.FollowsSink != "" && sink.UID == n.Source.FollowsSink {
 			n.lag = sink.lag
 		}
 	}
-	if n.Definition != nil {
-		n.Definition.Withdraws, n.Definition.DataTimeLagMs = true, uint64(n.lag)
+	if d := n.Definition(); d != nil {
+		d.Withdraws = true
+		d.DataTimeLagMs = uint64(n.lag)
 	}
 }
 
@@ -124,8 +125,8 @@ func (n *Node) keyGroups() int {
 
 // ownLag returns for how long after data time has passed a result the operator may still change it, in ms.
 func (g *Graph) ownLag(n *Node) int64 {
-	lag := int64(min(n.Definition.GetAllowedLatenessMs(), mostLag))
-	if n.Definition.GetWindows().GetGapMs() > 0 && n.closesByEventTime() && (!g.StrictTime || n.HasProvisionalInput()) {
+	lag := int64(min(n.Definition().GetAllowedLatenessMs(), mostLag))
+	if n.Definition().GetWindows().GetGapMs() > 0 && n.closesByEventTime() && (!g.StrictTime || n.HasProvisionalInput()) {
 		lag++ // a value that comes right after a session's last millisecond still joins it
 	}
 	return lag
@@ -141,7 +142,7 @@ func (g *Graph) routeWithdrawals() {
 	for _, n := range slices.Backward(g.Nodes) {
 		for i := range n.Inputs {
 			in := &n.Inputs[i]
-			in.stamped = in.provisional && (n.takesWithdrawals() || n.Definition != nil || n.passesOn(in) && needed[n])
+			in.stamped = in.provisional && (n.takesWithdrawals() || n.Definition() != nil || n.passesOn(in) && needed[n])
 			needed[in.From] = needed[in.From] || in.stamped
 		}
 	}
@@ -150,9 +151,9 @@ func (g *Graph) routeWithdrawals() {
 // ProvisionalNotice returns a warning about the first operator that can get provisional results and cannot take them back, or "". In
 // strict time only lateness and early results make results provisional.
 func (g *Graph) ProvisionalNotice() string {
-	early := slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Definition.GetEarlyResultsMs() > 0 })
+	early := slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Definition().GetEarlyResultsMs() > 0 })
 	for _, n := range g.Nodes {
-		if !n.HasProvisionalInput() || n.isStateless() || n.takesWithdrawals() || n.Writes || n.Sink != nil || g.StrictTime && n.lag == 0 && !early {
+		if !n.HasProvisionalInput() || n.isStateless() || n.takesWithdrawals() || n.Sink != nil || g.StrictTime && n.lag == 0 && !early {
 			continue
 		}
 		return fmt.Sprintf("operator %q gets results of a window or a join that may be revised later, and sees each version as a new value. "+

@@ -9,24 +9,47 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
+// Sink describes an operator at which values leave the job.
+type Sink struct {
+	// Connector is nil for a sink that prints, or that is a function of the program.
+	Connector sink.Sink
+	// Spec describes Connector to the nodes, once the job is planned.
+	Spec *holdfastv1.SinkSpec
+	// Deliver is set for a sink of the program that gets committed output. It answers a batch.
+	Deliver func(context.Context, *simplev1.DeliverResponse) *simplev1.DeliverRequest
+	// takesLetters is set for a sink of its chain's dead letters.
+	takesLetters bool
+}
+
+// SinkConnector returns the connector to which the operator writes, or nil.
+func (n *Node) SinkConnector() sink.Sink {
+	if n.Sink == nil {
+		return nil
+	}
+	return n.Sink.Connector
+}
+
+func (n *Node) takesLetters() bool { return n.Sink != nil && n.Sink.takesLetters }
+
 // SinkTo adds an operator that writes each value to a sink.
 func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *sink.Record) error) {
-	n := s.Graph.Add(&Node{UID: uid, Name: "Sink: " + uid, Sink: sk, Ends: true, Writes: true})
+	n := s.Graph.Add(&Node{UID: uid, Name: "Sink: " + uid, Sink: &Sink{Connector: sk}, Ends: true})
 	if IsNilValue(sk) || serialize == nil {
 		s.Graph.Problem(fmt.Errorf("sink %q needs a sink and a serializer", uid))
-		n.Sink = nil
+		n.Sink.Connector = nil
 		return
 	}
 	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
 		here := b.Place(uid)
-		out, err := b.OpenSink(uid, sk, n.SinkSpec)
+		out, err := b.OpenSink(uid, sk, n.Sink.Spec)
 		if err != nil {
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}
-		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, tap: b.Task.Tap(uid), anyTime: slices.Contains(nodeConnectors, n.SinkSpec.GetConnector())}
+		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, tap: b.Task.Tap(uid), anyTime: slices.Contains(nodeConnectors, n.Sink.Spec.GetConnector())}
 		if b.Runtime.EventTime() {
 			k.time = b.Task.Timestamp
 		}

@@ -6,27 +6,81 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
+
+// Source describes an operator that reads from a connector.
+type Source struct {
+	Connector source.Source
+	// Build creates the chain of an attempt, and returns the function that processes a run of records.
+	Build func(b *Builder) (func(*slot.Run) (int, error), error)
+	// OnNodes is set if the nodes read the source for the program.
+	OnNodes *NodeSource
+	// Original, if set, turns a record into the form that error messages and dead letters show.
+	Original func(source.Record) source.Record
+
+	// Watermarks is the strategy that the program has set, or nil.
+	Watermarks *holdfastv1.WatermarkStrategy
+	// Assigns is the operator after which values get their timestamps, or nil.
+	Assigns *Node
+	// FollowsSink is the uid of the sink of this job that writes the topic which the source reads, or empty.
+	FollowsSink string
+	// IsTable is set for the source of a table, which sends no watermark until it has been read to its end.
+	IsTable bool
+}
+
+// AddSource appends an operator that reads from a connector to the graph, and returns it.
+func (g *Graph) AddSource(uid string, connector source.Source) *Node {
+	return g.Add(&Node{UID: uid, Name: "Source: " + uid, Source: &Source{Connector: connector}})
+}
+
+// RunsOnNodes reports whether the operator is a source that the nodes read for the program.
+func (n *Node) RunsOnNodes() bool { return n.Source != nil && n.Source.OnNodes != nil }
+
+// sourcesOf returns the sources from which the values of an operator come.
+func sourcesOf(n *Node, seen map[*Node]bool) (out []*Node) {
+	if seen[n] {
+		return nil
+	}
+	seen[n] = true
+	if n.Source != nil {
+		return []*Node{n}
+	}
+	for _, in := range n.Inputs {
+		out = append(out, sourcesOf(in.From, seen)...)
+	}
+	return out
+}
+
+// LoadTable marks the operator's sources as tables, which send no watermark until they have been read to their ends.
+func (n *Node) LoadTable() {
+	for _, src := range sourcesOf(n, map[*Node]bool{}) {
+		src.Source.IsTable = true
+		if s, ok := src.Source.Connector.(interface{ AsTable() source.Source }); ok {
+			src.Source.Connector = s.AsTable()
+		}
+	}
+}
 
 // FromSource adds a source, and returns the stream of its deserialized records.
 func FromSource[T any](env *Graph, uid string, src source.Source, deserialize func(source.Record) (T, error)) *Stream[T] {
-	n := env.Add(&Node{UID: uid, Name: "Source: " + uid, Source: src})
+	n := env.AddSource(uid, src)
 	if IsNilValue(src) || deserialize == nil {
 		env.Problem(fmt.Errorf("source %q needs a source and a deserializer", uid))
 	} else {
-		n.OnNodes = newNodeSource(n, reflect.TypeFor[T]())
+		n.Source.OnNodes = newNodeSource(n, reflect.TypeFor[T]())
 	}
-	if n.OnNodes != nil {
+	if n.RunsOnNodes() {
 		return fromNodes(env, n, deserialize)
 	}
 	if rows, ok := src.(interface{ HasTimeColumn() bool }); ok {
 		n.Timed = rows.HasTimeColumn()
 	}
 	s := StreamOf[T](env, n)
-	n.Build = func(b *Builder) (func(*slot.Run) (int, error), error) {
+	n.Source.Build = func(b *Builder) (func(*slot.Run) (int, error), error) {
 		here := b.Place(uid)
-		b.Runtime.ShowOriginals(n.Original)
-		if n.Table {
+		b.Runtime.ShowOriginals(n.Source.Original)
+		if n.Source.IsTable {
 			b.Runtime.LoadsTable()
 		}
 		out, err := s.Parts[0].out.Connect(b, false)

@@ -42,12 +42,12 @@ func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) 
 	op := &holdfastv1.Operator{
 		Uid: n.UID, Name: n.Name, NewChain: n.apart(), Parallelism: uint32(g.ParallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.MaxParallel, g.MaxParallel)),
 	}
-	op.AutoParallelism, op.Definition = g.isAuto(n), n.Definition
+	op.AutoParallelism, op.Definition = g.isAuto(n), n.Definition()
 	for _, in := range n.Inputs {
 		op.Inputs = append(op.Inputs, &holdfastv1.OperatorInput{OperatorUid: in.From.UID, Partitioning: in.partitioning, KeyType: in.KeyType, Table: in.Table})
 	}
 	if n.Source != nil {
-		s, err := n.Source.Spec()
+		s, err := n.Source.Connector.Spec()
 		if err != nil {
 			return nil, err
 		}
@@ -59,12 +59,13 @@ func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) 
 	if n.hasSourceState() {
 		op.OperatorStates = []*holdfastv1.OperatorStateDescriptor{{Name: slot.SourceStateName, Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, Type: "bytes"}}
 	}
-	if n.Sink != nil {
-		s, err := g.sinkSpec(n.Sink)
+	if n.SinkConnector() != nil {
+		s, err := g.sinkSpec(n.Sink.Connector)
 		if err != nil {
 			return nil, err
 		}
-		op.Sink, n.SinkSpec = s, s
+		op.Sink = s
+		n.Sink.Spec = s
 	}
 	if n.Plan != nil {
 		ctx := g.Planning(jobName, n.UID, n.Keyed())

@@ -49,7 +49,7 @@ func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error
 	}
 	t := &Timing{Op: op, Task: b.Task, call: call, entries: []workingcopy.Entry{}}
 	op.Time, op.Fires, t.Order, t.WaitsForTable = t, call != nil, n.Order, op.WaitsForTable
-	t.EndsWithWatermark = n.Finalizes
+	t.EndsWithWatermark = n.finalizes()
 	if op.BuiltIn && b.Runtime.Withdraws() {
 		t.Lag = n.lag
 	}

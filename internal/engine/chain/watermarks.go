@@ -60,11 +60,13 @@ func AssignWatermarks[T any](s *Stream[T], strategy Watermarks, assigner func(T,
 		s.Graph.Problem(fmt.Errorf("the watermark strategy of source %q: %w", src.UID, err))
 		return s
 	}
-	if src.Watermarks != nil {
+	if src.Source.Watermarks != nil {
 		s.Graph.Problem(fmt.Errorf("the source %q has two watermark strategies", src.UID))
 	}
-	src.Watermarks, src.Assigns, s.Parts[0].out.assigner = strategy.proto(), s.Node, assigner
-	src.Watermarks.OwnTimestamps = assigner != nil
+	src.Source.Watermarks = strategy.proto()
+	src.Source.Assigns = s.Node
+	s.Parts[0].out.assigner = assigner
+	src.Source.Watermarks.OwnTimestamps = assigner != nil
 	return s
 }
 
@@ -93,8 +95,11 @@ func (n *Node) SourceBefore() *Node {
 func (g *Graph) checkAssigners() (errs []error) {
 	heads := g.heads(func(*Node) bool { return true })
 	for _, n := range g.Nodes {
-		if n.Assigns != nil && n.OnNodes == nil && heads[n.Assigns] != n {
-			errs = append(errs, fmt.Errorf("timestamps are assigned after operator %q, so that operator must be in the chain of its source %q, at the same parallelism", n.Assigns.UID, n.UID))
+		if n.Source == nil || n.RunsOnNodes() {
+			continue
+		}
+		if assigns := n.Source.Assigns; assigns != nil && heads[assigns] != n {
+			errs = append(errs, fmt.Errorf("timestamps are assigned after operator %q, so that operator must be in the chain of its source %q, at the same parallelism", assigns.UID, n.UID))
 		}
 	}
 	return errs
@@ -102,16 +107,17 @@ func (g *Graph) checkAssigners() (errs []error) {
 
 // addWatermarks lets every source of a job with time tell it.
 func (g *Graph) addWatermarks(operators []*holdfastv1.Operator) {
-	if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Timed || n.Watermarks != nil }) {
+	if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Timed || n.Source != nil && n.Source.Watermarks != nil }) {
 		return
 	}
 	for i, n := range g.Nodes {
 		if n.Source == nil {
 			continue
 		}
-		if operators[i].Watermarks = n.Watermarks; n.Watermarks == nil {
+		operators[i].Watermarks = n.Source.Watermarks
+		if operators[i].Watermarks == nil {
 			operators[i].Watermarks = DefaultWatermarks()
 		}
-		operators[i].Watermarks.FollowsSink = n.FollowsSink
+		operators[i].Watermarks.FollowsSink = n.Source.FollowsSink
 	}
 }

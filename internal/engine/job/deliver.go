@@ -59,7 +59,7 @@ func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *c
 		if err != nil {
 			return err
 		}
-		if next = n.Deliver(ctx, batch); next.GetFailure() != "" {
+		if next = n.Sink.Deliver(ctx, batch); next.GetFailure() != "" {
 			e.Log.Warn("a sink has failed, and gets its batch again", "operator", n.UID, "batch", batch.GetId(), "error", next.GetFailure())
 		}
 	}

@@ -87,7 +87,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(spec)
 	return r.beside(ctx, func(ctx context.Context) error {
 		for _, n := range e.Nodes {
-			if n.Deliver != nil {
+			if n.Sink != nil && n.Sink.Deliver != nil {
 				go e.deliver(ctx, addresses, spec.GetName(), n)
 			}
 		}
@@ -147,8 +147,8 @@ func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, req
 func (e *Environment) settleSinks(spec *holdfastv1.JobSpec) {
 	for _, o := range spec.GetOperators() {
 		for _, n := range e.Nodes {
-			if n.UID == o.GetUid() && o.GetSink() != nil {
-				n.SinkSpec = o.GetSink()
+			if n.UID == o.GetUid() && n.Sink != nil && o.GetSink() != nil {
+				n.Sink.Spec = o.GetSink()
 			}
 		}
 	}

@@ -20,12 +20,12 @@ func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) (*simp
 		Environment: map[string]string{"HOLDFAST_PROCESS_ID": e.ProcessID},
 	}
 	for _, n := range e.Nodes {
-		if n.OnNodes == nil {
+		if !n.RunsOnNodes() {
 			continue
 		}
-		plan.Steps = append(plan.Steps, n.OnNodes.Step())
-		if n.Watermarks.GetOwnTimestamps() {
-			assigners[uint32(len(plan.Steps))] = n.OnNodes
+		plan.Steps = append(plan.Steps, n.Source.OnNodes.Step())
+		if n.Source.Watermarks.GetOwnTimestamps() {
+			assigners[uint32(len(plan.Steps))] = n.Source.OnNodes
 			plan.Steps = append(plan.Steps, &simplev1.Step{
 				Inputs: []*simplev1.Input{{Step: uint32(len(plan.Steps) - 1)}}, Kind: &simplev1.Step_Function{Function: &simplev1.Function{AssignsTimestamps: true}},
 			})

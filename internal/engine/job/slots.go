@@ -29,16 +29,16 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 		if n.Attached {
 			cfg.Release = e.submission.release
 		}
-		if n.OnNodes != nil {
-			if n.OnNodes.ReadableHere() {
-				cfg.Sources[n.UID] = n.Source // for dead letters, which are read again
+		if n.RunsOnNodes() {
+			if n.Source.OnNodes.ReadableHere() {
+				cfg.Sources[n.UID] = n.Source.Connector // for dead letters, which are read again
 			}
 			continue
 		}
 		cfg.OperatorUIDs = append(cfg.OperatorUIDs, n.UID)
 		local[n.UID] = n
 		if n.Source != nil {
-			cfg.Sources[n.UID] = n.Source
+			cfg.Sources[n.UID] = n.Source.Connector
 		}
 	}
 	cfg.Program = e.NewProgram(spec, local)

@@ -36,7 +36,8 @@ func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.O
 		h.emit, h.here = emit, here
 		return chain.Handler[T]{Value: h.take, Timer: h.onTimer}
 	})
-	out.Node.Finalizes, out.Node.Ends = true, true
+	out.Node.BuiltIn = &chain.BuiltIn{Finalizes: true}
+	out.Node.Ends = true
 	out.Out().Serializer = s.Out().Serializer
 	return out
 }

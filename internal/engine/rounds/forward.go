@@ -13,7 +13,7 @@ import (
 // ForwardingSource adds a source for a job that its program has submitted itself. Its rows go out unchanged on all edges that the
 // job has. If assigner is not nil, it gives the timestamps from which watermarks are computed.
 func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
-	n := g.graph.Add(&chain.Node{UID: uid, Name: "Source: " + uid, Source: src})
+	n := g.graph.AddSource(uid, src)
 	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {
 		if take = passOn(b, b.Place(uid), reader()); assigner != nil {
 			take, err = assigning(b.Context(n, false), assigner, reader(), take)

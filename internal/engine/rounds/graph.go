@@ -57,11 +57,11 @@ func (g *Graph) settleNode(step Step, n *chain.Node) {
 
 // Source adds a source.
 func (g *Graph) Source(step Step, src source.Source, reader Reader) *chain.Stream[Row] {
-	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Source: " + step.UID, Source: src})
+	n := g.graph.AddSource(step.UID, src)
 	s := chain.StreamOf[Row](g.graph, n)
 	g.takes[n] = func(b *chain.Builder) (func(int) error, error) {
 		here, read := b.Place(n.UID), reader()
-		if n.Table {
+		if n.Source.IsTable {
 			b.Runtime.LoadsTable()
 		}
 		out, err := s.Out().Connect(b, true)
@@ -88,9 +88,10 @@ func rowKeys(keyType string, p holdfastv1.Partitioning) *chain.Keying[Row] {
 // Function adds a function with one or two arguments. wanted lists the numbers of the outputs that are used, in ascending order.
 // The result is indexed by these numbers, with nil for unused outputs.
 func (g *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], wanted []uint32) (streams []*chain.Stream[Row]) {
-	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, Writes: fn.Sink, FansOut: fn.FansOut})
+	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, FansOut: fn.FansOut})
 	if fn.Sink {
 		n.Name = "Sink: " + step.UID
+		n.Sink = &chain.Sink{}
 	}
 	g.settleNode(step, n)
 	n.Single = len(fn.OperatorStates) == 0 && !fn.Snapshots
@@ -133,12 +134,13 @@ func (g *Graph) assign(n *chain.Node) {
 		g.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with nothing but functions without state between them, "+
 			"because watermarks are computed for each split of the source", n.UID))
 		return
-	case src.Assigns != nil && src.Assigns != src:
+	case src.Source.Assigns != nil && src.Source.Assigns != src:
 		g.graph.Problem(fmt.Errorf("the timestamps of source %q are assigned twice", src.UID))
-	case src.Watermarks == nil:
-		src.Watermarks = chain.DefaultWatermarks()
+	case src.Source.Watermarks == nil:
+		src.Source.Watermarks = chain.DefaultWatermarks()
 	}
-	src.Watermarks.OwnTimestamps, src.Assigns = true, n
+	src.Source.Watermarks.OwnTimestamps = true
+	src.Source.Assigns = n
 }
 
 // Final adds an operator that holds provisional rows until they are final.

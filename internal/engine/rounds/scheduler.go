@@ -83,8 +83,8 @@ func (t *task) KeyedInput(b *chain.Builder, op *chain.Operator, call any) any {
 // AddTimers implements chain.Scheduler.
 func (t *task) AddTimers(of *chain.Timing) {
 	of.FireSome = func(timers []workingcopy.Timer, domain slot.Domain) error { return t.fireBuiltIn(of, timers, domain) }
-	of.Independent = of.Op.Node.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
-	if t.hasUnits = true; of.Op.Node.Definition.GetWindows() != nil {
+	of.Independent = of.Op.Node.Definition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
+	if t.hasUnits = true; of.Op.Node.Definition().GetWindows() != nil {
 		t.windows[of.Op.Node] = of
 	}
 }

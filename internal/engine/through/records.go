@@ -17,12 +17,12 @@ import (
 // passTo adds the sink that writes a keyed stream to a topic.
 func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 	env := s.Base.Graph
-	n := env.Add(&chain.Node{UID: uid, Name: "Sink: " + to.topic.Name(), Sink: to, Ends: true, Writes: true})
+	n := env.Add(&chain.Node{UID: uid, Name: "Sink: " + to.topic.Name(), Sink: &chain.Sink{Connector: to}, Ends: true})
 	output := s.Base.Out()
 	// The key says where values go, whatever was said before.
 	chain.AddInput(chain.Partitioned(s.Base, holdfastv1.Partitioning_PARTITIONING_FORWARD, nil), n, func(b *chain.Builder, direct bool) (func(T) error, error) {
 		here := b.Place(uid)
-		out, err := b.OpenSink(uid, to, n.SinkSpec)
+		out, err := b.OpenSink(uid, to, n.Sink.Spec)
 		if err != nil {
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}

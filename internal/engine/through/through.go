@@ -34,12 +34,12 @@ func Add[K, T any](s *chain.KeyedStream[K, T], topic Topic) *chain.KeyedStream[K
 	to := &topicSink{env: env, topic: topic, source: uid}
 	sinkUID := env.FreeUID(uid + "-sink")
 	passTo(s, sinkUID, to)
-	n := env.Add(&chain.Node{UID: uid, Name: "Source: " + topic.Name(), Leads: true, FollowsSink: sinkUID})
-	n.Source = topic.Source(func() int { return env.ParallelismOf(n) }, to.ended.Load)
+	n := env.Add(&chain.Node{UID: uid, Name: "Source: " + topic.Name(), Leads: true, Source: &chain.Source{FollowsSink: sinkUID}})
+	n.Source.Connector = topic.Source(func() int { return env.ParallelismOf(n) }, to.ended.Load)
 	n.Plan = func(op *chain.Operator) error { return chain.DeclareStates(op, &lineage{}) }
 	out := chain.StreamOf[T](env, n)
 	out.Out().Serializer = s.Base.Out().Serializer
-	n.Build = func(b *chain.Builder) (func(*slot.Run) (int, error), error) { return readThrough(b, out.Out()) }
+	n.Source.Build = func(b *chain.Builder) (func(*slot.Run) (int, error), error) { return readThrough(b, out.Out()) }
 	by := *s.By
 	by.Partitioning = holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED
 	return &chain.KeyedStream[K, T]{Base: out, Selector: s.Selector, By: &by}
@@ -85,7 +85,7 @@ func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Wr
 // a part is about to end.
 func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 	for _, n := range g.Nodes {
-		to, ok := n.Sink.(*topicSink)
+		to, ok := n.SinkConnector().(*topicSink)
 		if !ok || to.ended.Load() {
 			continue
 		}
@@ -110,7 +110,7 @@ func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 // parts.
 func Reset(g *chain.Graph) (has bool) {
 	for _, n := range g.Nodes {
-		if to, ok := n.Sink.(*topicSink); ok {
+		if to, ok := n.SinkConnector().(*topicSink); ok {
 			to.ended.Store(false)
 			has = true
 		}
@@ -122,11 +122,11 @@ func Reset(g *chain.Graph) (has bool) {
 func Check(g *chain.Graph, operators []*holdfastv1.Operator) error {
 	const servers = "bootstrap.servers"
 	for _, n := range g.Nodes {
-		to, ok := n.Sink.(*topicSink)
+		to, ok := n.SinkConnector().(*topicSink)
 		if !ok {
 			continue
 		}
-		name, at := to.topic.Name(), n.SinkSpec.GetProperties()[servers]
+		name, at := to.topic.Name(), n.Sink.Spec.GetProperties()[servers]
 		for _, o := range operators {
 			written := o.GetUid() != n.UID && o.GetSink().GetProperties()[servers] == at && slices.Contains(o.GetSink().GetTopics(), name)
 			read := o.GetUid() != to.source && o.GetSource().GetProperties()[servers] == at &&

@@ -23,11 +23,11 @@ func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T,
 	if a.months > 0 {
 		form += fmt.Sprintln(a.months)
 	}
-	n.Combining.Form = crc32.ChecksumIEEE([]byte(form))
+	n.BuiltIn.Combining.Form = crc32.ChecksumIEEE([]byte(form))
 	if plan.Lateness != 0 || plan.Late != nil {
 		return
 	}
-	n.Combining.New = func() any {
+	n.BuiltIn.Combining.New = func() any {
 		windows, _ := a.aligned() // Plan.check has reported any error
 		return &combiner[T, ACC, OUT]{windows, Aggregated[T, ACC, OUT]{Fn: fn, codec: codec}}
 	}
@@ -56,7 +56,7 @@ func (c *combiner[T, ACC, OUT]) Accumulate(dst, old []byte, v T) ([]byte, error)
 // takeCombined takes a record that stands for several values, of which v is the first.
 func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	inTime, err := false, error(nil)
-	if c.Form == w.op.Node.Combining.Form {
+	if c.Form == w.op.Node.BuiltIn.Combining.Form {
 		w.open.combined = c.Accumulator
 		inTime, err = w.takeValue(v)
 		w.open.combined = nil

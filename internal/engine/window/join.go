@@ -84,7 +84,8 @@ func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.Keyed
 		}
 	})
 	n := out.Node
-	if n.Definition = d; d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF {
+	n.BuiltIn = &chain.BuiltIn{Definition: d}
+	if d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF {
 		for i := len(left.Base.Parts); i < len(n.Inputs); i++ {
 			n.Inputs[i].Table = true
 			n.Inputs[i].From.LoadTable()

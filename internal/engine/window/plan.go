@@ -60,11 +60,11 @@ func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool,
 			return c.End(fn.take(v))
 		}}
 	})
-	out.Node.Definition = &holdfastv1.OperatorDefinition{
+	definition := &holdfastv1.OperatorDefinition{
 		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW, Windows: w.Plan.Assigner.definition(), Aggregates: []*holdfastv1.AggregateDefinition{{Kind: aggregate}},
 		AllowedLatenessMs: milliseconds(w.Plan.Lateness), LateOutput: w.Plan.Late != nil, EarlyResultsMs: milliseconds(w.Plan.Early),
 	}
-	out.Node.Combining = &chain.Combining{}
+	out.Node.BuiltIn = &chain.BuiltIn{Definition: definition, Combining: &chain.Combining{}}
 	if w.All {
 		out.SetParallelism(1)
 	}

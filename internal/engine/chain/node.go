@@ -1,0 +1,110 @@
+package chain
+
+import (
+	"slices"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Node is one operator of the job graph.
+type Node struct {
+	UID  string
+	Name string
+	// Order is the operator's index in Graph.Nodes.
+	Order  int
+	Inputs []Edge
+
+	// At most one of these four is set. An operator without any of them is a function that this program runs.
+	Source    *Source
+	Sink      *Sink
+	BuiltIn   *BuiltIn
+	Elsewhere *holdfastv1.Elsewhere
+
+	// States are the states of an operator that runs elsewhere.
+	States []*holdfastv1.StateDescriptor
+	// Plan opens a copy of the operator's function to learn its states. It is nil if there is no function.
+	Plan func(op *Operator) error
+	// Attached is set if the operator runs here for another program's job.
+	Attached bool
+	// Timed is set if the operator needs event time.
+	Timed bool
+
+	// Parallelism and MaxParallel are 0 if the graph's settings apply.
+	Parallelism, MaxParallel int
+	// Ends is set if the operator has the parallelism of its input, as sinks do.
+	Ends bool
+	// Leads is set if the operator has the parallelism of the next operator.
+	Leads bool
+	// StartsChain forces the operator to start a chain, and endsChain forces the next operators to.
+	StartsChain, endsChain bool
+
+	// Single is set if the operator emits at most one value for each input value.
+	Single bool
+	// FansOut is set if the operator may emit several values for one record.
+	FansOut bool
+	// PartialRows is set if the operator emits table rows that may lack unchanged fields.
+	PartialRows bool
+	// Opaque is set for a function that has no keys, but passes on no withdrawals either: it has state, or is asynchronous.
+	Opaque bool
+
+	// sides are the side outputs that have been requested, by ID.
+	sides map[string]any
+	// lag is slot.Timed.Lag, once the job is planned.
+	lag int64
+	// deadLetters are the sinks for records that fail in the chain which starts with this operator.
+	deadLetters map[letterRoute]*Node
+}
+
+// BuiltIn describes a window, a join or another operator that the engine itself implements.
+type BuiltIn struct {
+	// Definition tells the nodes about a window or a join. It is nil for other operators.
+	Definition *holdfastv1.OperatorDefinition
+	// Combining is set for a window.
+	Combining *Combining
+	// Finalizes is set for an operator that holds provisional values until they are final.
+	Finalizes bool
+}
+
+// Definition returns the definition of a window or a join, and nil for any other operator.
+func (n *Node) Definition() *holdfastv1.OperatorDefinition {
+	if n.BuiltIn == nil {
+		return nil
+	}
+	return n.BuiltIn.Definition
+}
+
+// combining returns how senders may combine the values for a window, and nil for any other operator.
+func (n *Node) combining() *Combining {
+	if n.BuiltIn == nil {
+		return nil
+	}
+	return n.BuiltIn.Combining
+}
+
+func (n *Node) finalizes() bool { return n.BuiltIn != nil && n.BuiltIn.Finalizes }
+
+// apart reports whether the program wants the operator to begin a chain.
+func (n *Node) apart() bool {
+	return n.StartsChain || !n.takesLetters() && slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.From.endsChain })
+}
+
+// Keyed reports whether any input of the operator has keys.
+func (n *Node) Keyed() bool {
+	for _, in := range n.Inputs {
+		if in.keyed() {
+			return true
+		}
+	}
+	return false
+}
+
+// AddBefore adds the uids of the operator and of all upstream operators to a set.
+func (n *Node) AddBefore(to map[string]bool) {
+	if to[n.UID] {
+		return
+	}
+	to[n.UID] = true
+	for _, in := range n.Inputs {
+		in.From.AddBefore(to)
+	}
+}
