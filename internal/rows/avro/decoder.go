@@ -126,10 +126,10 @@ func (d *decoder) compile(w, r *node) decode {
 	case !w.readableAs(r):
 		return failing(rows.Mismatched("the message has %s, but registry.schema has %s", w.name, r.name))
 	case w.isVariableDecimal():
-		return func(dst []byte) ([]byte, error) {
+		return d.converted(w, func(dst []byte) ([]byte, error) {
 			scale := d.long()
 			return rows.AppendBinaryDecimal(dst, d.take(d.long()), int(scale))
-		}
+		})
 	case w.Type == "record":
 		return d.converted(w, d.record(w, r))
 	case w.Type == "array":

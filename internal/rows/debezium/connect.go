@@ -20,19 +20,19 @@ type connectSchema struct {
 }
 
 // JSONDecoder returns a function that decodes the messages of Kafka Connect's JsonConverter. If a message has a
-// schema, the result is its payload with the logical types converted.
-func (s Settings) JSONDecoder() rows.Transcoder {
-	d := &jsonDecoder{settings: s, schemas: map[string]rows.Normalizer{}}
+// schema, the result is its payload with the logical types converted, by logical unless they are decimals or times.
+func JSONDecoder(logical func(kind, name string, parameters map[string]string) rows.Normalizer) rows.Transcoder {
+	d := &jsonDecoder{logical: logical, schemas: map[string]rows.Normalizer{}}
 	d.wrapper = d.NewBinder([]string{"schema", "payload"})
 	return d.decode
 }
 
 type jsonDecoder struct {
 	rows.Converter
-	settings Settings
-	wrapper  *rows.Binder
-	schemas  map[string]rows.Normalizer
-	cached   int
+	logical func(kind, name string, parameters map[string]string) rows.Normalizer
+	wrapper *rows.Binder
+	schemas map[string]rows.Normalizer
+	cached  int
 
 	// The last message up to its payload. The schema is most of a message, and rarely changes.
 	prefix []byte
@@ -90,7 +90,7 @@ func (d *jsonDecoder) compile(s *connectSchema) rows.Normalizer {
 	if s == nil {
 		return nil
 	}
-	if convert := d.settings.Logical(s.Type, s.Name, s.Parameters); convert != nil {
+	if convert := d.logical(s.Type, s.Name, s.Parameters); convert != nil {
 		return convert
 	}
 	switch t, isTime := rows.Temporals[s.Name]; {

@@ -19,16 +19,20 @@ type Settings struct {
 
 // Unwrapper makes changes. It is for one goroutine.
 type Unwrapper struct {
+	settings     Settings
 	converter    rows.Converter
 	binder       *rows.Binder
 	placeholders []string
 	// Lost is called with each column of a new row whose value Debezium has not sent. It may be nil.
 	Lost func(column string)
+	// Lossy is called with the kind and the text of a notice for each type in a new schema whose values Debezium changes. It may be nil.
+	Lossy  func(kind, text string)
+	losses []loss
 }
 
 // NewUnwrapper returns an Unwrapper.
 func (s Settings) NewUnwrapper() *Unwrapper {
-	u := &Unwrapper{converter: rows.Converter{IgnoreUnknown: true}, placeholders: placeholders(s.Placeholder)}
+	u := &Unwrapper{settings: s, converter: rows.Converter{IgnoreUnknown: true}, placeholders: placeholders(s.Placeholder)}
 	u.binder = u.converter.NewBinder([]string{"op", "before", "after", "source", "ts_ms"})
 	return u
 }
@@ -62,6 +66,9 @@ func placeholders(placeholder string) []string {
 	return slices.Compact(all)
 }
 
+var errMongoDB = rows.Mismatched("Debezium's connector for MongoDB sends documents as text in extended JSON, which this format does not read; " +
+	"use the format json or registry, and parse the field after in the program")
+
 // Append appends the change of an envelope with its key, which may be nil.
 func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 	v, err := u.binder.Bind(envelope)
@@ -69,6 +76,12 @@ func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 		return dst, err
 	}
 	op, before, after := v[0], v[1], v[2]
+	if u.losses != nil {
+		u.noticeLosses(v[3])
+	}
+	if (after.IsNull() || after.IsText()) && isOf(v[3], "mongodb") {
+		return dst, errMongoDB
+	}
 	switch string(op) {
 	case `"c"`, `"u"`, `"r"`:
 		if after.IsNull() {

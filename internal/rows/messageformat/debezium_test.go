@@ -118,6 +118,45 @@ func TestDebezium_NewRowWithoutItsValueIsNoticed(t *testing.T) {
 	}
 }
 
+func TestDebezium_TypesThatLoseSomethingAreNoticed(t *testing.T) {
+	const fields = `{"field":"a","name":"io.debezium.time.MicroDuration"},{"field":"b","name":"io.debezium.time.ZonedTime"},
+		{"field":"c","name":"io.debezium.data.Bits","parameters":{"length":"2147483647"}},{"field":"d","name":"io.debezium.data.VariableScaleDecimal"},
+		{"field":"e","type":"array","items":{"name":"io.debezium.time.MicroDuration"}}`
+	for _, c := range [][3]string{
+		{"postgresql", fields, "lossy-interval lossy-timetz lossy-varbit lossy-numeric "},
+		{"postgresql", `{"field":"a","name":"io.debezium.time.StructuredDuration"},{"field":"c","name":"io.debezium.data.Bits","parameters":{"length":"9"}}`, ""},
+		{"mysql", fields, ""},
+	} {
+		d, got := decoder(t, nil, "format=debezium-json"), ""
+		d.NoticeWith(func(kind, _ string) { got += kind + " " })
+		message := fmt.Appendf(nil, `{"schema":{"fields":[{"field":"after","fields":[%s]}]},"payload":{"op":"c","after":{},"source":{"connector":%q}}}`, c[1], c[0])
+		for range 2 {
+			expect(t, decodeMessage(t, d, Message{Value: message}), `"op":"c"`)
+		}
+		if got != c[2] {
+			t.Errorf("%s with %s: got the notices %q, want %q", c[0], c[1], got, c[2])
+		}
+	}
+}
+
+func TestDebezium_LossesAreNoticedInAvro(t *testing.T) {
+	r := registrytest.Start(t)
+	r.Register("t-value", "AVRO", `{"type":"record","name":"Envelope","fields":[{"name":"after","type":{"type":"record","name":"Value","fields":[
+		{"name":"ratio","type":{"type":"record","name":"io.debezium.data.VariableScaleDecimal","fields":[{"name":"scale","type":"int"},{"name":"value","type":"bytes"}]}}]}},
+		{"name":"op","type":"string"},{"name":"source","type":{"type":"record","name":"Source","fields":[{"name":"connector","type":"string"}]}}]}`)
+	d, got := decoder(t, r, "format=debezium-registry"), ""
+	d.NoticeWith(func(_, text string) { got += text })
+	expect(t, decode(t, d, encode(encoder(t, r), `{"after":{"ratio":"1.5"},"op":"c","source":{"connector":"postgresql"}}`)), `"ratio":"1.5"`)
+	expect(t, got, "trailing zeros")
+}
+
+func TestDebezium_MongoDBIsRefusedByName(t *testing.T) {
+	for _, event := range []string{`"op":"c","after":"{\"_id\": 1}"`, `"op":"u","after":null`, `"op":"d"`} {
+		message := Message{Value: []byte(`{` + event + `,"source":{"connector":"mongodb"}}`)}
+		expect(t, decodeMessage(t, decoder(t, nil, "format=debezium-json"), message), "mismatch", "MongoDB")
+	}
+}
+
 func FuzzDebezium(f *testing.F) {
 	f.Add([]byte(`{"op":"d","before":{"a":"__debezium_unavailable_value"},"source":{"ts_ms":1}}`))
 	f.Add([]byte(`{"schema":{"fields":[{"field":"after","type":"map","values":{"name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}}},` +

@@ -70,29 +70,28 @@ type part struct {
 
 // NewDecoder returns a Decoder with its own cache of schemas.
 func (s *Source) NewDecoder(env registry.Env) *Decoder {
-	d := &Decoder{key: s.part(s.KeyFormat, "-key", env), value: s.part(s.valueFormat(), "-value", env), eventTime: s.EventTime, converter: s.Converter()}
+	d := &Decoder{eventTime: s.EventTime, converter: s.Converter()}
+	var connect avro.ConnectTypes
+	if s.isDebezium() {
+		d.unwrapper = s.NewUnwrapper()
+		connect = d.unwrapper.Logical
+	}
+	d.key, d.value = s.part(s.KeyFormat, "-key", env, connect), s.part(s.valueFormat(), "-value", env, connect)
 	if c := d.value.schemas; c != nil {
 		if c.only, c.reader = s.schemaType(), s.reader; s.reader != nil {
 			c.only = registry.Avro
 		}
 	}
-	if s.isDebezium() {
-		d.unwrapper = s.NewUnwrapper()
-		for _, c := range []*schemaCache{d.key.schemas, d.value.schemas} {
-			if c != nil {
-				c.connect = s.Logical
-			}
-		}
-	}
 	return d
 }
 
-// NoticeWith makes Decode call notice once for each column whose value a new row lacks.
+// NoticeWith makes Decode call notice once for each column whose value a new row lacks, and for the types whose values Debezium changes.
 func (d *Decoder) NoticeWith(notice func(kind, text string)) {
 	const mostColumns = 100
 	if d.unwrapper == nil || notice == nil {
 		return
 	}
+	d.unwrapper.Lossy = notice
 	noticed := map[string]bool{}
 	d.unwrapper.Lost = func(column string) {
 		if !noticed[column] && len(noticed) < mostColumns {
@@ -103,14 +102,14 @@ func (d *Decoder) NoticeWith(notice func(kind, text string)) {
 	}
 }
 
-func (s *Source) part(format, suffix string, env registry.Env) part {
+func (s *Source) part(format, suffix string, env registry.Env, connect avro.ConnectTypes) part {
 	switch {
 	case format == viaRegistry:
-		return part{schemas: &schemaCache{client: s.registry.Client(env), suffix: suffix, entries: map[schemaID]*entry{}}}
+		return part{schemas: &schemaCache{client: s.registry.Client(env), suffix: suffix, connect: connect, entries: map[schemaID]*entry{}}}
 	case format == raw:
 		return part{}
 	case s.isDebezium():
-		return part{plain: s.JSONDecoder()}
+		return part{plain: debezium.JSONDecoder(connect)}
 	}
 	return part{plain: copyJSON()}
 }
