@@ -13,10 +13,18 @@ type Converter struct {
 	IgnoreUnknown bool           // drop fields without a column
 	FoldNames     bool           // let a field fill an absent column whose name is equal by Fold
 	Dropped       int64          // counts the dropped fields
+	// BytesAsText and TextAsBytes are the properties of Settings. If they are empty, they mean base64.
+	BytesAsText, TextAsBytes string
 
 	Checker
 	text, scratch []byte
 }
+
+// The values of BytesAsText and TextAsBytes besides base64.
+const (
+	AsUTF8      = "utf8"
+	AsRejection = "reject"
+)
 
 // AppendScalar converts a value to a type other than Array, Map and Row, and appends its canonical JSON.
 func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
@@ -34,7 +42,7 @@ func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
 		n, err := c.Decimal(v, t.Precision, t.Scale)
 		return append(n.AppendPlain(append(dst, '"')), '"'), err
 	case String:
-		text, err := c.Text(v, t.Precision)
+		text, err := c.Chars(v, t.Precision)
 		if err != nil || len(text) == len(v)-2 {
 			return append(dst, v...), err
 		}
@@ -55,7 +63,7 @@ func (c *Converter) AppendScalar(dst []byte, v Value, t *Type) ([]byte, error) {
 		}
 		return AppendTime(dst, when, t.Kind), err
 	}
-	return append(dst, v...), c.Check(v)
+	return AppendUnmarked(dst, v), c.Check(v)
 }
 
 // Normalizer converts a value, which may be null, to a type and appends its canonical JSON.

@@ -2,7 +2,6 @@ package rows
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/hex"
 	"strings"
 	"unicode/utf16"
@@ -99,11 +98,6 @@ func AsLabel(dst []byte, start int) []byte {
 	return append(dst[:start], Label(string(dst[start:]))...)
 }
 
-// AppendBytes appends bytes as a JSON string in base64.
-func AppendBytes(dst, b []byte) []byte {
-	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
-}
-
 // AppendUUID appends a UUID as a JSON string.
 func AppendUUID(dst []byte, id [16]byte) []byte {
 	dst = hex.AppendEncode(append(dst, '"'), id[:4])
@@ -120,35 +114,30 @@ func (c *Converter) Text(v Value, limit int) (text []byte, err error) {
 			c.text, err = unescape(c.text[:0], text)
 			text = c.text
 		}
+	} else if at(v, 0) == '{' || at(v, 0) == '[' {
+		c.text = AppendUnmarked(c.text[:0], v)
+		text = c.text
 	}
-	if limit > 0 && len(text) > limit && utf8.RuneCount(text) > limit {
-		return nil, Reject("the text is longer than %d characters", limit)
+	if limit > 0 && err == nil {
+		err = checkLength(text, limit)
 	}
 	return text, err
 }
 
+func checkLength(text []byte, limit int) error {
+	if limit > 0 && len(text) > limit && utf8.RuneCount(text) > limit {
+		return Reject("the text is longer than %d characters", limit)
+	}
+	return nil
+}
+
 // bare returns the text of a value that is to be parsed further, or nil.
 func (c *Converter) bare(v Value) []byte {
-	text, err := c.Text(v, 0)
+	text, err := c.Chars(v, 0)
 	if err != nil {
 		return nil
 	}
 	return text
-}
-
-// Bytes decodes base64, with or without padding. A positive limit bounds the bytes.
-func (c *Converter) Bytes(v Value, limit int) ([]byte, error) {
-	text, err := c.Text(v, 0)
-	if err == nil {
-		c.scratch, err = base64.RawStdEncoding.AppendDecode(c.scratch[:0], bytes.TrimRight(text, "="))
-	}
-	if err != nil || !v.IsText() {
-		return nil, v.Unexpected("bytes in base64")
-	}
-	if limit > 0 && len(c.scratch) > limit {
-		return nil, Reject("the value is longer than %d bytes", limit)
-	}
-	return c.scratch, nil
 }
 
 // UUID parses 32 hexadecimal digits, with or without hyphens.

@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -78,7 +79,7 @@ func (e *encoder) present(n *node) encode {
 		}
 	case "enum":
 		return func(dst []byte, v rows.Value) ([]byte, error) {
-			text, err := e.Text(v, 0)
+			text, err := e.Chars(v, 0)
 			if i := slices.Index(n.Symbols, string(text)); i >= 0 {
 				return appendInt(dst, i), err
 			}
@@ -115,8 +116,38 @@ func (e *encoder) union(n *node) encode {
 				return branches[i](dst, value)
 			}
 		}
+		if i := onlyBranchFor(v, n.children); i >= 0 {
+			return branches[i](dst, v)
+		}
 		return dst, untagged
 	}
+}
+
+// onlyBranchFor returns the index of the only branch of a union that has the form of a value without a tag, or else -1.
+func onlyBranchFor(v rows.Value, branches []*node) int {
+	var fits func(*node) bool
+	isInteger := func(n *node) bool { return (n.Type == "int" || n.Type == "long") && n.LogicalType == "" }
+	switch v[0] {
+	case '{':
+		return -1
+	case '[':
+		fits = func(n *node) bool { return n.Type == "array" }
+	case 't', 'f':
+		fits = func(n *node) bool { return n.Type == "boolean" }
+	case '"':
+		fits = func(n *node) bool {
+			return n.LogicalType != "" || slices.Contains([]string{"string", "enum", "bytes", "fixed"}, n.Type)
+		}
+	default:
+		if fits = isInteger; bytes.ContainsAny(v, ".eE") || !slices.ContainsFunc(branches, isInteger) {
+			fits = func(n *node) bool { return n.Type == "float" || n.Type == "double" }
+		}
+	}
+	i := slices.IndexFunc(branches, fits)
+	if slices.ContainsFunc(branches[i+1:], fits) {
+		return -1
+	}
+	return i
 }
 
 func (e *encoder) record(n *node) encode {

@@ -145,7 +145,7 @@ func (e *encoder) content(n *node, v rows.Value) ([]byte, error) {
 		e.scratch = rows.AppendUUID(e.scratch[:0], id)
 		return e.scratch[1 : len(e.scratch)-1], err
 	case n.Type == "string":
-		return e.Text(v, 0)
+		return e.Chars(v, 0)
 	case n.isUUID():
 		id, err := e.UUID(v)
 		e.scratch = append(e.scratch[:0], id[:]...)

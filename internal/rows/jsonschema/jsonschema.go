@@ -56,7 +56,7 @@ func Encoder(s rows.SchemaText, c *rows.Converter) (rows.Transcoder, error) {
 		if invalid, ok := errors.AsType[*jsonschema.ValidationError](schema.Validate(value)); ok {
 			return dst, explain(invalid)
 		}
-		return append(dst, row...), nil
+		return rows.AppendUnmarked(dst, row), nil
 	}, nil
 }
 

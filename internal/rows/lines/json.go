@@ -188,7 +188,7 @@ func elementLength(text []byte) int {
 func (j *JSON) NewWriter(w io.Writer, omit ...string) (rows.Writer, error) {
 	c := j.Converter()
 	convert := func(dst []byte, row rows.Value) ([]byte, error) {
-		return append(dst, bytes.TrimSpace(row)...), c.Check(row)
+		return rows.AppendUnmarked(dst, bytes.TrimSpace(row)), c.Check(row)
 	}
 	if j.Columns != nil {
 		convert = c.RowNormalizer(j.Columns.Without(omit))

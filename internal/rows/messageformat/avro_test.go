@@ -32,9 +32,18 @@ func TestAvro_UnionsDefaultsAndRecursion(t *testing.T) {
 	full := `{"left":{"left":null,"v":{"long":7}},"v":{"a.E":"B"}}`
 	throughConfluent(t, r, e, "AVRO", []string{full}, []string{`{"left":{"left":null,"v":7},"v":"B"}`})
 	expect(t, decode(t, decoder(t, r), encode(e, `{"v":{"a.E":"B"},"left":{}}`)), full)
-	expect(t, encode(e, `{"v":1}`), "rejected: column v", "long, null, a.E")
+	expect(t, decode(t, decoder(t, r), encode(e, `{"v":"A","left":{"v":1}}`)), `{"left":{"left":null,"v":{"long":1}},"v":{"a.E":"A"}}`)
+	expect(t, encode(e, `{"v":1.5}`), "rejected: column v", "long, null, a.E")
 	expect(t, encode(e, `{"v":{"a.E":"hunter2"}}`), "rejected", "symbol")
 	expect(t, encode(e, `{"left":{"x":1}}`), `mismatch: field "left.x"`)
+}
+
+func TestAvro_AValueThatFitsTwoBranchesNeedsATag(t *testing.T) {
+	r := registrytest.Start(t)
+	r.Register("t-value", "AVRO", `{"type":"record","name":"R","fields":[{"name":"v","type":["int","long","string","bytes"]}]}`)
+	for _, row := range []string{`{"v":1}`, `{"v":"aGk="}`} {
+		expect(t, encode(encoder(t, r), row), "rejected: column v", "names a branch")
+	}
 }
 
 func TestAvro_ResolvesAsFastavro(t *testing.T) {

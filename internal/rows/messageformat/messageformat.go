@@ -93,7 +93,7 @@ func (s *Settings) Registry() string { return s.registry.URL.String() }
 func copyJSON() rows.Transcoder {
 	var c rows.Checker
 	return func(dst, text []byte) ([]byte, error) {
-		return append(dst, bytes.TrimSpace(text)...), c.Check(text) // a space in front would mean extended JSON
+		return rows.AppendUnmarked(dst, bytes.TrimSpace(text)), c.Check(text) // a space in front would mean extended JSON
 	}
 }
 

@@ -207,13 +207,16 @@ func describe(e *format.SchemaElement, t *rows.Type) {
 func appendPlain(dst []byte, c *rows.Converter, v rows.Value, t *rows.Type, size int) ([]byte, error) {
 	switch t.Kind {
 	case rows.String:
-		text, err := c.Text(v, t.Precision)
+		text, err := c.Chars(v, t.Precision)
 		return appendPrefixed(dst, text), err
 	case rows.Bytes:
 		b, err := c.Bytes(v, t.Precision)
 		return appendPrefixed(dst, b), err
 	case rows.JSON:
-		return appendPrefixed(dst, v), c.Check(v)
+		start := len(dst)
+		dst = rows.AppendUnmarked(appendPrefixed(dst, nil), v)
+		binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
+		return dst, c.Check(v)
 	case rows.UUID:
 		id, err := c.UUID(v)
 		return append(dst, id[:]...), err

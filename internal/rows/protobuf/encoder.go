@@ -146,7 +146,7 @@ func (e *encoder) value(f protoreflect.FieldDescriptor, v rows.Value) (protorefl
 		b, err := e.Bool(v)
 		return protoreflect.ValueOfBool(b), err
 	case protoreflect.StringKind:
-		text, err := e.Text(v, 0)
+		text, err := e.Chars(v, 0)
 		return protoreflect.ValueOfString(string(text)), err
 	case protoreflect.BytesKind:
 		b, err := e.Bytes(v, 0)
@@ -178,7 +178,7 @@ func (e *encoder) number(kind protoreflect.Kind, v rows.Value) (protoreflect.Val
 }
 
 func (e *encoder) symbol(enum protoreflect.EnumDescriptor, v rows.Value) (protoreflect.EnumNumber, error) {
-	name, err := e.Text(v, 0)
+	name, err := e.Chars(v, 0)
 	if symbol := enum.Values().ByName(protoreflect.Name(name)); symbol != nil {
 		return symbol.Number(), err
 	}

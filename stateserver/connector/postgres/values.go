@@ -79,7 +79,7 @@ func (c column) scalarEncoder(conv *rows.Converter, d dialect) encoder {
 
 func textEncoder(conv *rows.Converter, limit int) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
-		text, err := conv.Text(v, limit)
+		text, err := conv.Chars(v, limit)
 		if bytes.IndexByte(text, 0) >= 0 {
 			err = rows.Reject("PostgreSQL cannot store the character U+0000 in text")
 		}
@@ -114,11 +114,11 @@ func bitEncoder(text encoder) encoder {
 	}
 }
 
-// bytesEncoder takes base64, and PostgreSQL's hexadecimal notation.
+// bytesEncoder takes the bytes of a row, and PostgreSQL's hexadecimal notation.
 func bytesEncoder(conv *rows.Converter) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		b, err := conv.Bytes(v, 0)
-		if digits, isHex := bytes.CutPrefix(v.Unquoted(), []byte(`\\x`)); isHex {
+		if digits, isHex := bytes.CutPrefix(v.Unquoted(), []byte(`\\x`)); isHex && conv.TextAsBytes != rows.AsUTF8 {
 			if b, err = hex.AppendDecode(nil, digits); err != nil {
 				err = v.Unexpected("pairs of hexadecimal digits")
 			}
@@ -132,7 +132,7 @@ func documentIn(conv *rows.Converter, v rows.Value) []byte {
 	if !v.IsText() {
 		return nil
 	}
-	text, err := conv.Text(v, 0)
+	text, err := conv.Chars(v, 0)
 	if err != nil || !json.Valid(text) {
 		return nil
 	}
@@ -155,7 +155,7 @@ func jsonEncoder(conv *rows.Converter, d dialect) encoder {
 				return append(dst, text...), nil
 			}
 		}
-		return append(dst, v...), conv.Check(v)
+		return rows.AppendUnmarked(dst, v), conv.Check(v)
 	}
 }
 

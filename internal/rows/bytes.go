@@ -1,0 +1,95 @@
+package rows
+
+import (
+	"bytes"
+	"encoding/base64"
+	"strings"
+	"unicode/utf8"
+)
+
+// JSON has no bytes, so a row has them as base64. A client marks them by writing the first digit as an escape in lower case, as in
+// "\u0061Gk=". The value is the same for every reader of JSON, and no usual writer escapes these characters in this way.
+const (
+	markStart    = `"\u00`
+	markLength   = len(markStart) + 2
+	base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+)
+
+// markedDigit returns the digit that the mark at the start of b stands for, or 0 if there is no mark.
+func markedDigit(b []byte) byte {
+	if len(b) <= markLength || string(b[:len(markStart)]) != markStart || b[markLength-1]-'A' <= 'F'-'A' {
+		return 0
+	}
+	if digit := codeUnit(b[1:]); strings.ContainsRune(base64Digits, digit) {
+		return byte(digit)
+	}
+	return 0
+}
+
+// isMarked reports whether a client has marked the value as bytes.
+func (v Value) isMarked() bool { return at(v, 1) == '\\' && markedDigit(v) != 0 }
+
+// AppendUnmarked appends JSON without the marks of its bytes.
+func AppendUnmarked(dst, text []byte) []byte {
+	for {
+		i := bytes.IndexByte(text, '\\')
+		if i < 0 {
+			return append(dst, text...)
+		}
+		if digit := markedDigit(text[max(i-1, 0):]); digit != 0 {
+			dst, text = append(append(dst, text[:i]...), digit), text[i-1+markLength:]
+		} else {
+			dst, text = append(dst, text[:i+1]...), text[i+1:]
+		}
+	}
+}
+
+// AppendBytes appends bytes as a JSON string in base64.
+func AppendBytes(dst, b []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
+}
+
+// Chars returns a value for a column of text. It is Text, except that marked bytes follow c.BytesAsText.
+func (c *Converter) Chars(v Value, limit int) ([]byte, error) {
+	if !v.isMarked() || c.BytesAsText != AsUTF8 {
+		return c.Text(v, limit)
+	}
+	b, err := c.Bytes(v, 0)
+	if err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(b) {
+		return nil, Reject("expected text, got bytes that are not UTF-8; use a column of bytes, or set bytes-as-text to base64")
+	}
+	c.text = append(c.text[:0], b...) // callers parse the text into c.scratch
+	return c.text, checkLength(c.text, limit)
+}
+
+// Bytes returns a value for a column of bytes. Marked bytes are base64, with or without padding, and other text follows c.TextAsBytes.
+// A positive limit bounds the bytes.
+func (c *Converter) Bytes(v Value, limit int) ([]byte, error) {
+	text, err := c.Text(v, 0)
+	switch {
+	case err != nil || !v.IsText():
+		return nil, v.Unexpected("bytes in base64")
+	case c.TextAsBytes == AsUTF8 && !v.isMarked():
+		c.scratch = append(c.scratch[:0], text...)
+	case c.TextAsBytes == AsRejection && !v.isMarked() && len(text) > 0:
+		return nil, Reject("expected bytes, got text, which text-as-bytes rejects")
+	default:
+		if c.scratch, err = base64.RawStdEncoding.AppendDecode(c.scratch[:0], bytes.TrimRight(text, "=")); err != nil {
+			return nil, c.notBase64(v)
+		}
+	}
+	if limit > 0 && len(c.scratch) > limit {
+		return nil, Reject("the value is longer than %d bytes", limit)
+	}
+	return c.scratch, nil
+}
+
+func (c *Converter) notBase64(v Value) error {
+	if c.TextAsBytes == "" { // a source has no such property
+		return v.Unexpected("bytes in base64")
+	}
+	return Reject("expected bytes in base64, got other text; pass bytes, or set text-as-bytes to utf8")
+}
