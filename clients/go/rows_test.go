@@ -1,7 +1,9 @@
 package holdfast
 
 import (
+	"database/sql"
 	"encoding/json"
+	"math/big"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +44,7 @@ func throughRow[T any](row string) string {
 func TestRows_KeepTheirValues(t *testing.T) {
 	for _, row := range []string{
 		`{"id":9223372036854775807,"price":1.5}`,
-		`{"id":1,"price":"NaN","at":"2026-03-29T01:30:00.000001Z","day":"2026-03-29","blob":"AP8="}`,
+		`{"id":1,"price":"NaN","at":"2026-03-29T01:30:00.000001Z","day":"2026-03-29","blob":"\u0041P8="}`,
 		`{"id":1,"price":0,"notes":null}`,
 		`{"id":1,"price":0,"notes":"x","series":{"a":[1,"Infinity"]},"next":{"id":2,"price":"-Infinity"}}`,
 	} {
@@ -66,6 +68,51 @@ func TestRows_KeepTheirValues(t *testing.T) {
 		if !strings.HasPrefix(c[0], c[1]) {
 			t.Errorf("got %s, want %s", c[0], c[1])
 		}
+	}
+}
+
+func TestRows_TakeTheTypesOfTheStandardLibrary(t *testing.T) {
+	type held struct {
+		Name   sql.NullString
+		Ratio  sql.NullFloat64
+		At     sql.NullTime
+		Key    sql.Null[rowKey]
+		Counts []sql.NullInt64
+		Took   time.Duration
+		Whole  *big.Int
+		Part   *big.Rat
+		Doc    json.RawMessage
+	}
+	for _, row := range []string{
+		`{"Name":"","Ratio":"NaN","At":"2026-03-29T01:30:00Z","Key":{"id":1},"Counts":[0,null],"Took":-1,"Whole":18446744073709551616,"Part":"1/3","Doc":{"a":[1.10]}}`,
+		`{"Name":null,"Ratio":null,"At":null,"Key":null,"Counts":null,"Took":0,"Whole":null,"Part":null,"Doc":null}`,
+	} {
+		if got := throughRow[held](row); got != row {
+			t.Errorf("%s came back as %s", row, got)
+		}
+	}
+	for _, c := range [][2]string{
+		{throughRow[struct{ N big.Int }](`{"N":"18446744073709551616"}`), `{"N":18446744073709551616}`},
+		{throughRow[struct{ N sql.NullInt16 }](`{"N":{"Int16":7,"Valid":true}}`), `{"N":7}`},
+		{throughRow[struct{ N sql.NullInt16 }](`{"N":32768}`), `field "N": `},
+		{format.ColumnsOf[held](), "`Name` STRING, `Ratio` DOUBLE, `At` TIMESTAMP_LTZ, `Key` ROW<`id` BIGINT NOT NULL>, `Counts` ARRAY<BIGINT>, `Took` BIGINT NOT NULL"},
+	} {
+		if !strings.HasPrefix(c[0], c[1]) {
+			t.Errorf("got %s, want %s", c[0], c[1])
+		}
+	}
+}
+
+func TestToRow_MarksBytesWhereverTheyAre(t *testing.T) {
+	hi := []byte("hi")
+	var r sink.Record
+	err := ToRow(map[string]any{
+		"empty": []byte{}, "flat": struct{ B []byte }{hi}, "map": map[int][]byte{1: hi, 2: nil}, "n": *big.NewInt(7),
+		"optional": Optional[struct{ B []byte }]{struct{ B []byte }{hi}, true}, "text": "aGk=",
+	}, &r)
+	const want = `{"empty":"","flat":{"B":"\u0061Gk="},"map":{"1":"\u0061Gk=","2":null},"n":7,"optional":{"B":"\u0061Gk="},"text":"aGk="}`
+	if string(r.Value) != want {
+		t.Errorf("got %s, %v\nwant %s", r.Value, err, want)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -14,12 +15,29 @@ import (
 type field struct {
 	reflect.StructField
 	name string
-	// optional is set by the options omitempty and omitzero, and quoted by the option string.
-	optional, quoted bool
+	// These are the options omitempty, omitzero and string.
+	omitEmpty, omitZero, quoted bool
 }
 
-// fieldsOf returns the fields of a struct, including those of embedded structs.
-func fieldsOf(t reflect.Type) (fields []field) {
+func (f field) optional() bool { return f.omitEmpty || f.omitZero }
+
+var knownFields sync.Map // by reflect.Type
+
+// fieldsOf returns the fields of a struct, including those of embedded structs. The caller must not change them.
+func fieldsOf(t reflect.Type) []field {
+	if fields, known := knownFields.Load(t); known {
+		return fields.([]field)
+	}
+	all := allFieldsOf(t)
+	fields := slices.DeleteFunc(slices.Clone(all), func(f field) bool {
+		return slices.ContainsFunc(all, func(outer field) bool { return outer.name == f.name && len(outer.Index) < len(f.Index) })
+	})
+	knownFields.Store(t, fields)
+	return fields
+}
+
+// allFieldsOf includes the fields of embedded structs whose name a tag of an outer field has taken.
+func allFieldsOf(t reflect.Type) (fields []field) {
 	flattened := [][]int{nil}
 	for _, f := range reflect.VisibleFields(t) {
 		tag, inner := strings.Split(f.Tag.Get("json"), ","), f.Type
@@ -32,8 +50,8 @@ func fieldsOf(t reflect.Type) (fields []field) {
 		case f.Anonymous && tag[0] == "" && inner.Kind() == reflect.Struct:
 			flattened = append(flattened, f.Index)
 		case f.IsExported():
-			optional := slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero")
-			fields = append(fields, field{f, cmp.Or(tag[0], f.Name), optional, slices.Contains(options, "string")})
+			has := func(option string) bool { return slices.Contains(options, option) }
+			fields = append(fields, field{f, cmp.Or(tag[0], f.Name), has("omitempty"), has("omitzero"), has("string")})
 		}
 	}
 	return fields
@@ -58,7 +76,7 @@ func columns(t reflect.Type, within []reflect.Type) string {
 		if f.quoted {
 			typ = "STRING"
 		}
-		if !f.optional && !nullable(f.Type) {
+		if !f.optional() && !nullable(f.Type) {
 			typ += " NOT NULL"
 		}
 		all = append(all, "`"+strings.ReplaceAll(f.name, "`", "``")+"` "+cmp.Or(f.Tag.Get("column"), typ))
@@ -70,7 +88,8 @@ func columns(t reflect.Type, within []reflect.Type) string {
 type wrapper interface{ ValueType() reflect.Type }
 
 func nullable(t reflect.Type) bool {
-	return slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface}, t.Kind()) || t.Implements(reflect.TypeFor[wrapper]())
+	return slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface}, t.Kind()) ||
+		t.Implements(reflect.TypeFor[wrapper]()) || isSQLNull(t)
 }
 
 var scalarTypes = map[reflect.Kind]string{
@@ -85,6 +104,8 @@ func sqlType(t reflect.Type, within []reflect.Type) string {
 		return "JSON"
 	case kind == reflect.Pointer:
 		return sqlType(t.Elem(), inner)
+	case isSQLNull(t):
+		return sqlType(t.Field(0).Type, inner)
 	case t == reflect.TypeFor[time.Time]():
 		return "TIMESTAMP_LTZ"
 	case t == reflect.TypeFor[json.Number]():

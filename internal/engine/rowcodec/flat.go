@@ -35,12 +35,13 @@ const (
 	flatFloat
 	flatNumber
 	flatTime
+	flatBytes // is only encoded
 )
 
 var flatKinds = map[reflect.Type]flatKind{
 	reflect.TypeFor[string](): flatString, reflect.TypeFor[bool](): flatBool, reflect.TypeFor[float64](): flatFloat,
 	reflect.TypeFor[int32](): flatInt32, reflect.TypeFor[int](): flatInt64, reflect.TypeFor[int64](): flatInt64,
-	reflect.TypeFor[json.Number](): flatNumber, reflect.TypeFor[time.Time](): flatTime,
+	reflect.TypeFor[json.Number](): flatNumber, reflect.TypeFor[time.Time](): flatTime, reflect.TypeFor[[]byte](): flatBytes,
 }
 
 var (
@@ -70,7 +71,7 @@ func newFlat(t reflect.Type) (s flatStruct) {
 		if !plain || f.quoted || seen[f.name] || !plainName.MatchString(f.name) {
 			return nil
 		}
-		s, before, seen[f.name] = append(s, flatField{before + `"` + f.name + `":`, kind, f.optional, f.Offset}), ",", true
+		s, before, seen[f.name] = append(s, flatField{before + `"` + f.name + `":`, kind, f.optional(), f.Offset}), ",", true
 	}
 	return s
 }

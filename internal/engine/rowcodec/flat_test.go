@@ -80,6 +80,31 @@ func TestAppend_AgreesWithEncodingJSON(t *testing.T) {
 	}
 }
 
+func TestAppend_KeepsTheOptionsOfFieldsBesideBytes(t *testing.T) {
+	type inner struct {
+		Hidden int `json:"outer"`
+	}
+	type options struct {
+		inner
+		Data   []byte
+		Outer  int         `json:"outer"`
+		Empty  []int       `json:",omitempty"`
+		Struct struct{}    `json:",omitempty"`
+		Kept   []int       `json:",omitzero"`
+		At     time.Time   `json:",omitzero"`
+		Int    *int64      `json:",string"`
+		Nil    *int64      `json:",string"`
+		Text   string      `json:",string"`
+		Number json.Number `json:",string"`
+		List   []int       `json:",string"`
+	}
+	v := options{Data: []byte{}, Empty: []int{}, Kept: []int{}, At: time.Time{}.In(time.FixedZone("", 60)), Int: new(int64(7)), Text: "a", Number: "1.5", List: []int{1}}
+	got, err := Append(nil, v)
+	if want, _ := json.Marshal(v); string(got) != string(want) {
+		t.Errorf("got %s, %v, but encoding/json gives %s", got, err, want)
+	}
+}
+
 func TestAppend_DoesNotAllocate(t *testing.T) {
 	room := make([]byte, 0, 256)
 	if n := testing.AllocsPerRun(10, func() { _, _ = Append(room, flatRow{G: "1.5"}) }); n != 0 {

@@ -9,7 +9,7 @@ import (
 	"unsafe"
 )
 
-// encode appends what encoding/json makes of the struct at from. It reports false for an optional field, and for a value that needs an
+// encode appends the row of the struct at from. It reports false for an optional field, and for a value that needs an
 // escape or an exponent or that has no JSON.
 func (s flatStruct) encode(dst []byte, from unsafe.Pointer) ([]byte, bool) {
 	for i := range s {
@@ -29,6 +29,8 @@ func (s flatStruct) encode(dst []byte, from unsafe.Pointer) ([]byte, bool) {
 		case flatTime:
 			text, err := (*time.Time)(at).AppendText(append(dst, '"'))
 			dst, ok = append(text, '"'), err == nil
+		case flatBytes:
+			dst = appendMarked(dst, *(*[]byte)(at))
 		case flatInt32:
 			dst = strconv.AppendInt(dst, int64(*(*int32)(at)), 10)
 		case flatInt64:

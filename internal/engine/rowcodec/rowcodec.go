@@ -1,12 +1,13 @@
 // Package rowcodec maps the rows of connectors to Go values. A row is JSON in which decimals, NaN and the infinities are text.
 //
-// Package jsoncodec does the work, except for flat structs. Only a value that it refuses is taken apart here, down to the number in question.
+// Package jsoncodec does the work, except for flat structs. Only a value that it refuses, or whose form in a row is not its JSON, is
+// taken apart here.
 package rowcodec
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -24,7 +25,7 @@ func Decode[T any](row []byte) (T, error) {
 	if s := flatOf(reflect.TypeFor[T]()); s != nil && s.decode(row, unsafe.Pointer(&flat)) {
 		return flat, nil
 	}
-	if _, untyped := any((*T)(nil)).(*map[string]any); !untyped {
+	if _, untyped := any((*T)(nil)).(*map[string]any); !untyped && !contentsOf(reflect.TypeFor[T]()).sqlNull {
 		if v, err := jsoncodec.Decode[T](row); err == nil {
 			return v, nil
 		}
@@ -41,10 +42,15 @@ func decode(raw []byte, v reflect.Value) error {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
 	err := d.Decode(v.Addr().Interface())
-	if err == nil || decodesItself(v.Type()) {
+	var text string
+	switch t := v.Type(); {
+	case isSQLNull(t):
+		return decodeSQLNull(raw, v, err)
+	case err != nil && isBig(t) && json.Unmarshal(raw, &text) == nil:
+		return v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(text))
+	case decodesItself(t), err == nil && (!contentsOf(t).sqlNull || string(raw) == "null"):
 		return err
 	}
-	var text string
 	var elements []json.RawMessage
 	var members map[string]json.RawMessage
 	switch kind := v.Kind(); {
@@ -59,18 +65,37 @@ func decode(raw []byte, v reflect.Value) error {
 		return nil
 	case kind == reflect.Slice && json.Unmarshal(raw, &elements) == nil:
 		v.Set(reflect.MakeSlice(v.Type(), len(elements), len(elements)))
-		for i, e := range elements {
-			if err := decode(e, v.Index(i)); err != nil {
-				return err
-			}
-		}
-		return nil
+		return decodeElements(elements, v)
+	case kind == reflect.Array && json.Unmarshal(raw, &elements) == nil && len(elements) == v.Len():
+		return decodeElements(elements, v)
 	case isTextMap(v) && json.Unmarshal(raw, &members) == nil:
 		return decodeMap(members, v)
 	case kind == reflect.Struct && json.Unmarshal(raw, &members) == nil:
 		return decodeStruct(members, v)
 	}
 	return err
+}
+
+// decodeSQLNull also takes the two fields as an object, which release 0.2.0 wrote. asJSON is the error of reading them so.
+func decodeSQLNull(raw []byte, v reflect.Value, asJSON error) error {
+	var members map[string]json.RawMessage
+	if json.Unmarshal(raw, &members) == nil && len(members) == 2 && members["Valid"] != nil && members[v.Type().Field(0).Name] != nil {
+		return asJSON
+	}
+	if v.SetZero(); string(raw) == "null" {
+		return nil
+	}
+	v.Field(1).SetBool(true)
+	return decode(raw, v.Field(0))
+}
+
+func decodeElements(elements []json.RawMessage, v reflect.Value) error {
+	for i, e := range elements {
+		if err := decode(e, v.Index(i)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func isTextMap(v reflect.Value) bool {
@@ -112,81 +137,4 @@ func decodeStruct(members map[string]json.RawMessage, v reflect.Value) error {
 		}
 	}
 	return nil
-}
-
-// Append appends the row of a value.
-func Append[T any](dst []byte, v T) ([]byte, error) {
-	if s := flatOf(reflect.TypeFor[T]()); s != nil {
-		if out, ok := s.encode(dst, unsafe.Pointer(&v)); ok {
-			return out, nil
-		}
-	}
-	if out, err := jsoncodec.Append(dst, v); err == nil {
-		return out, nil
-	}
-	row, err := encode(reflect.ValueOf(new(v)).Elem(), 0)
-	return append(dst, row...), err
-}
-
-// floatNames has the text of a row for each float that encoding/json refuses.
-var floatNames = map[string]string{"NaN": "NaN", "+Inf": "Infinity", "-Inf": "-Infinity"}
-
-// maxDepth ends the descent into a value that contains itself.
-const maxDepth = 200
-
-func encode(v reflect.Value, depth int) (json.RawMessage, error) {
-	whole := v
-	if v.CanAddr() {
-		whole = v.Addr()
-	}
-	b, err := json.Marshal(whole.Interface())
-	refused, _ := errors.AsType[*json.UnsupportedValueError](err)
-	switch kind := v.Kind(); {
-	case refused == nil || floatNames[refused.Str] == "" || depth > maxDepth || errors.As(err, new(*json.MarshalerError)):
-	case v.CanFloat():
-		return json.Marshal(floatNames[refused.Str])
-	case kind == reflect.Pointer || kind == reflect.Interface:
-		return encode(v.Elem(), depth+1)
-	case kind == reflect.Slice || kind == reflect.Array:
-		elements := make([]json.RawMessage, v.Len())
-		for i := range elements {
-			if elements[i], err = encode(v.Index(i), depth+1); err != nil {
-				return nil, err
-			}
-		}
-		return json.Marshal(elements)
-	case kind == reflect.Struct || isTextMap(v):
-		return encodeObject(v, depth)
-	}
-	return b, err
-}
-
-func encodeObject(v reflect.Value, depth int) (json.RawMessage, error) {
-	var members [][]byte
-	names, values := membersOf(v)
-	for i, name := range names {
-		value, err := encode(values[i], depth+1)
-		if err != nil {
-			return nil, err
-		}
-		label, _ := json.Marshal(name) // a string always has JSON
-		members = append(members, slices.Concat(label, []byte(":"), value))
-	}
-	return fmt.Appendf(nil, "{%s}", bytes.Join(members, []byte(","))), nil
-}
-
-// membersOf returns what JSON has of a struct or a map, in its order.
-func membersOf(v reflect.Value) (names []string, values []reflect.Value) {
-	if v.Kind() == reflect.Map {
-		for _, key := range slices.SortedFunc(v.Seq(), func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) }) {
-			names, values = append(names, key.String()), append(values, v.MapIndex(key))
-		}
-		return names, values
-	}
-	for _, f := range fieldsOf(v.Type()) {
-		if value, err := v.FieldByIndexErr(f.Index); err == nil && (!f.optional || !value.IsZero()) {
-			names, values = append(names, f.name), append(values, value)
-		}
-	}
-	return names, values
 }
