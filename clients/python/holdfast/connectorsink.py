@@ -9,7 +9,7 @@ from typing import Any
 from ._proto import job_pb2 as job
 from .changes import Delete
 from .crossing import Typed
-from .rows import to_row
+from .rowvalues import to_row
 from .sinks import HostOutput, ProducerRecord
 from .stamps import Label, Withdrawal, header_of
 

@@ -12,7 +12,7 @@ from .columns import declaration, row_type_of
 from .connectorsink import Cells, ConnectorSink
 from .errors import JobProgramError
 from .formats import Format, Properties, duration, format_properties, properties_of
-from .rows import to_json
+from .rowvalues import to_json
 from .timewindows import Duration
 
 CONNECTOR = "filesystem"

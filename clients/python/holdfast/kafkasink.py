@@ -15,7 +15,7 @@ from .formats import Format, format_properties
 from .kafkaoutage import Outage
 from .kafkaproperties import accepted, check, texts, understood
 from .kafkawriter import Writer
-from .rows import to_json
+from .rowvalues import to_json
 from .sinks import HostOutput, Output, ProducerRecord, record_of
 
 SHOWN = ("bootstrap.servers", "compression.type", "partitioner")
@@ -136,7 +136,7 @@ class KafkaSink:
             if record.value is not None:
                 record.value = to_json(record.value)
             if record.key is not None and not (raw_keys and isinstance(record.key, (str, bytes))):
-                record.key = to_json(record.key)
+                record.key = to_json(record.key, marks=not raw_keys)
             return record
 
         return serialize

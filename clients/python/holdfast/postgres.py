@@ -11,7 +11,8 @@ import msgspec
 from .changes import Change, Delete
 from .connectorsink import Cells, ConnectorSink
 from .formats import Properties, properties_of
-from .rows import to_row
+from .rows import NULL
+from .rowvalues import to_row
 
 CHANGE_MARK = b'"change"'
 """The key of a row that was taken out of a change, and so has Debezium's forms (docs/simple-mode.md, S25)."""
@@ -68,7 +69,7 @@ class PostgresSink(ConnectorSink):
 
     def _key_in(self, row: Any) -> bytes | None:
         """Returns the key columns of a row, or None if it lacks one."""
-        fields = {} if row is None else msgspec.json.decode(to_row(row))
+        fields = {} if row is None else msgspec.json.decode(to_row(row), type=dict[str, msgspec.Raw])
         folded = {name.casefold(): field for name, field in fields.items()}
-        key = {name: fields.get(name, folded.get(name.casefold())) for name in self._key}
-        return None if None in key.values() else to_row(key)
+        key = {name: fields.get(name, folded.get(name.casefold(), NULL)) for name in self._key}
+        return None if NULL in key.values() else msgspec.json.encode(key)

@@ -1,9 +1,8 @@
-"""Turns rows into values of the program, and back. A row is JSON in which decimals, NaN and the infinities are text."""
+"""Turns rows into values of the program. A row is JSON in which decimals, NaN and the infinities are text."""
 
 from __future__ import annotations
 
 import logging
-import math
 import re
 import typing
 from datetime import datetime
@@ -15,10 +14,12 @@ from .changes import ABSENT, Change, changed_type
 from .columns import columns_of
 from .defaults import has_class_defaults, set_defaults
 from .errors import JobProgramError, UnreadableError
-from .schemas import NO_VALUE, WithGaps, is_model, make_model, may_have_nan
+from .rowforms import make_row_model, without_union_tags
+from .schemas import NO_VALUE, WithGaps, is_model
 from .typewalk import Known, fields_of, parts
 
 NUMBER_AS_TEXT = re.compile(r"Expected `(int|float)\b[^`]*`, got `str`")
+UNION_AS_OBJECT = re.compile(r"Expected `[^`]* \| [^`]*`, got `object`")
 NULL = msgspec.Raw(b"null")
 
 log = logging.getLogger("holdfast")
@@ -27,16 +28,20 @@ _members = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
 
 
 class _Decoder:
-    """Reads JSON of a type, and also takes numbers as text. msgspec's lax mode alone would guess the unit of a numeric time."""
+    """Reads JSON of a type, and also takes numbers as text and Avro's unions. msgspec's lax mode alone would guess the unit of a
+    numeric time."""
 
     def __init__(self, type_: Any) -> None:
-        self.strict = msgspec.json.Decoder(type_, dec_hook=make_model).decode
-        self._lax = msgspec.json.Decoder(type_, dec_hook=make_model, strict=False).decode
+        self._type = type_
+        self.strict = msgspec.json.Decoder(type_, dec_hook=make_row_model).decode
+        self._lax = msgspec.json.Decoder(type_, dec_hook=make_row_model, strict=False).decode
 
     def __call__(self, data: Any) -> Any:
         try:
             return self.strict(data)
         except msgspec.ValidationError as error:
+            if UNION_AS_OBJECT.match(str(error)) and (plain := without_union_tags(data, self._type)) != data:
+                return self(plain)
             if not NUMBER_AS_TEXT.match(str(error)):
                 raise
         return self._lax(data)
@@ -145,50 +150,3 @@ class ChangeReader:
 def reader_of(type_: Any) -> RowReader | ChangeReader:
     """Returns the reader for a type. With None, rows become dicts."""
     return ChangeReader(changed_type(type_) or Any) if parts(type_)[0] is Change else RowReader(type_ or Any)
-
-
-def _converted(value: Any) -> Any:
-    """Converts pydantic models and NumPy's values, for which msgspec has no writer."""
-    if is_model(type(value)):
-        return value.model_dump(by_alias=True, exclude={name for name, field in value if field is ABSENT})
-    if hasattr(value, "tolist"):
-        return value.tolist()
-    raise TypeError(f"a row has no form for a {type(value).__name__}")
-
-
-_encode, _pack = msgspec.json.Encoder(enc_hook=_converted).encode, msgspec.msgpack.Encoder(enc_hook=_converted).encode
-
-
-def to_json(value: Any) -> bytes:
-    """Returns any value in the notation of rows."""
-    if isinstance(value, tuple) and hasattr(value, "_asdict"):
-        value = value._asdict()
-    elif len(getattr(value, "__dataclass_fields__", ())) > len(getattr(value, "__dict__", ())) > 0:
-        set_defaults([value])
-    try:
-        text = _encode(value)
-        if b"null" not in text or not may_have_nan(_pack, value):
-            return text
-    except TypeError:
-        if not isinstance(value, dict):
-            raise
-        value = {name: field for name, field in value.items() if field is not ABSENT}
-    return _encode(_with_named_floats(msgspec.to_builtins(value, str_keys=True, enc_hook=_converted)))
-
-
-def to_row(value: Any) -> bytes:
-    """Returns the row of a value that has named fields."""
-    row = to_json(value)
-    if not row.startswith(b"{"):
-        raise TypeError(f"a row needs named fields, which a {type(value).__name__} does not have: emit a dataclass or a dict")
-    return row
-
-
-def _with_named_floats(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {name: _with_named_floats(field) for name, field in value.items()}
-    if isinstance(value, (list, tuple)):
-        return list(map(_with_named_floats, value))
-    if isinstance(value, float) and not math.isfinite(value):
-        return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
-    return value

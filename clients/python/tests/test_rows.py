@@ -16,7 +16,8 @@ from goldenrows import GOLDEN, Golden
 
 import holdfast as hf
 from holdfast.columns import declaration
-from holdfast.rows import reader_of, to_row
+from holdfast.rows import reader_of
+from holdfast.rowvalues import to_row
 from holdfast.testing import StreamTest
 
 

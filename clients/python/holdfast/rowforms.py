@@ -1,0 +1,88 @@
+"""Adapts the forms of rows that msgspec and pydantic do not read by themselves: Avro's unions, and bytes in a pydantic model."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Callable, Mapping
+from decimal import Decimal
+from functools import lru_cache
+from types import NoneType
+from typing import Any
+
+import msgspec
+
+from .changes import Absent
+from .columns import columns_of
+from .schemas import is_model, make_model
+from .typewalk import UNIONS, parts
+
+_parse = msgspec.json.Decoder(float_hook=Decimal).decode
+_print = msgspec.json.Encoder(decimal_format="number").encode
+
+
+@lru_cache(1024)
+def _hints_by_name(kind: Any) -> dict[str, Any]:
+    """Returns the type of each column of a class, except for fields of a model that decode base64 themselves."""
+    if not is_model(kind):
+        return {column.name: column.hint for column in columns_of(kind)}
+    return {
+        field.alias or name: field.annotation
+        for name, field in kind.model_fields.items() if not any(hasattr(marker, "encoder") for marker in field.metadata)
+    }
+
+
+def _branches(hint: Any) -> list[Any]:
+    kind, args = parts(hint)
+    return [arg for arg in args if arg not in (NoneType, Absent)] if kind in UNIONS else [hint]
+
+
+def _adapted(value: Any, hint: Any, adapt: Callable[[Any, list[Any]], Any]) -> Any:
+    """Calls `adapt` with each part of parsed JSON and the types that the part may have."""
+    branches = _branches(hint)
+    value = adapt(value, branches)
+    if len(branches) != 1 or not isinstance(value, (list, dict)):
+        return value
+    kind, args = parts(branches[0])
+    if isinstance(value, list):
+        return [_adapted(element, args[0], adapt) for element in value] if args and kind is not tuple else value
+    hints = _hints_by_name(kind) if isinstance(kind, type) else {}
+    others = args[-1] if args and not hints else Any
+    return {name: _adapted(field, hints.get(name, others), adapt) for name, field in value.items()}
+
+
+def _takes_objects(hint: Any) -> bool:
+    kind: Any = parts(hint)[0]
+    return kind is Any or isinstance(kind, type) and (bool(columns_of(kind)) or issubclass(kind, Mapping))
+
+
+def _untagged(value: Any, branches: list[Any]) -> Any:
+    if len(branches) > 1 and isinstance(value, dict) and len(value) == 1 and not any(map(_takes_objects, branches)):
+        return next(iter(value.values()))
+    return value
+
+
+def without_union_tags(row: Any, type_: Any) -> bytes:
+    """Replaces `{"long": 7}` by `7` wherever the type has a union, such as `int | str`, that takes no object."""
+    return _print(_adapted(_parse(row), type_, _untagged))
+
+
+def make_row_model(kind: Any, found: Any) -> Any:
+    """Makes a pydantic model of a row. By itself, pydantic would take the base64 of bytes for their content."""
+    if not is_model(kind) or not _has_bytes(kind):
+        return make_model(kind, found)
+    return kind.model_validate(_adapted(found, kind, _decoded), strict=False)
+
+
+def _decoded(value: Any, branches: list[Any]) -> Any:
+    return base64.b64decode(value, validate=True) if branches == [bytes] and isinstance(value, str) else value
+
+
+@lru_cache(1024)
+def _has_bytes(model: Any) -> bool:
+    seen, waiting = [], [model]
+    while waiting:
+        if (hint := waiting.pop()) not in seen:
+            seen.append(hint)
+            kind, args = parts(hint)
+            waiting += [*args, *(_hints_by_name(kind).values() if isinstance(kind, type) else ())]
+    return bytes in seen
