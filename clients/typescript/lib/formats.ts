@@ -2,7 +2,7 @@
 import { type Change, changeCodec } from "./changes.js"
 import { duration, refuse, string } from "./codecs.js"
 import type { Codec } from "./columns.js"
-import { printRow } from "./rowjson.js"
+import { printSinkRow } from "./rowjson.js"
 import { fieldOf, type RowType, type UntypedRow, untypedRow } from "./rows.js"
 
 /** Properties of docs/formats.md or docs/connector-properties.md. They override the options beside them. */
@@ -95,7 +95,7 @@ type Columns<T> = RowType<T> | string
 
 function rowFormat<T>(type: RowType<T> | undefined, own: Properties, options: FormatOptions = {}): Format<T> {
   if (type && !type.partial) refuse(type, "a row type: pass row({ ... }) or undefined before the options of a format")
-  return { properties: propertiesOf(own, rowProperties(options)), codec: type ?? (untypedRow as RowType<T>), toRow: printRow }
+  return { properties: propertiesOf(own, rowProperties(options)), codec: type ?? (untypedRow as RowType<T>), toRow: printSinkRow }
 }
 
 function fileFormat<T>(columns: Columns<T> | undefined, own: Properties, options: FormatOptions): Format<T> {
@@ -133,7 +133,7 @@ export function textLines({ encoding, compression, properties }: TextOptions = {
   return {
     properties: propertiesOf({ format: "text", encoding, compression }, properties),
     codec: fieldOf(string),
-    toRow: printRow,
+    toRow: printSinkRow,
   }
 }
 

@@ -3,7 +3,7 @@ import { type FormatOptions, propertiesOf, rowProperties } from "./formats.js"
 import type { ConnectorSink } from "./generated/simple.js"
 import type { OperatorOptions } from "./options.js"
 import type { Row } from "./reply.js"
-import { printRow } from "./rowjson.js"
+import { printSinkRow } from "./rowjson.js"
 import { asObject } from "./rows.js"
 
 type ColumnOf<T> = string & ([T] extends [Change<unknown>] ? keyof Changed<T> : keyof T)
@@ -35,7 +35,7 @@ export function postgresSink<T>(options: PostgresSinkOptions<T>, getsChanges: bo
 export function postgresRecord<T>({ key = [], deletes }: PostgresSinkOptions<T>): (row: Row, value: T) => undefined {
   const names = [key].flat() as string[]
   return (row, value) => {
-    row.value = deletes?.(value) ? null : printRow(value)
-    if (row.value === null) row.key = printRow(new Map(names.map((name) => [name, asObject(value)[name]])))
+    row.value = deletes?.(value) ? null : printSinkRow(value)
+    if (row.value === null) row.key = printSinkRow(new Map(names.map((name) => [name, asObject(value)[name]])))
   }
 }

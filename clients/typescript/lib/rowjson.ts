@@ -29,7 +29,12 @@ export function untyped(value: unknown): unknown {
 }
 
 /** Returns a value in the form that rows have. A field that is undefined is absent. */
-export function printRow(value: unknown): string {
+export const printRow = (value: unknown): string => print(value, false)
+
+/** Is {@link printRow} for sinks: it marks bytes, so that they differ from text (docs/simple-mode.md, S25). */
+export const printSinkRow = (value: unknown): string => print(value, true)
+
+function print(value: unknown, marks: boolean): string {
   switch (typeof value) {
     case "string":
       return value.isWellFormed() ? JSON.stringify(value) : refuse(value, "a well-formed string")
@@ -39,24 +44,32 @@ export function printRow(value: unknown): string {
     case "boolean":
       return String(value)
     case "object":
-      return value === null ? "null" : printObject(value)
+      return value === null ? "null" : printObject(value, marks)
     default:
       return refuse(value, "a value that a row can hold")
   }
 }
 
-function printObject(value: object): string {
+function printBytes(bytes: Buffer, marks: boolean): string {
+  const text = bytes.toString("base64")
+  return marks && text ? `"\\u00${text.charCodeAt(0).toString(16)}${text.slice(1)}"` : `"${text}"`
+}
+
+function printObject(value: object, marks: boolean): string {
   if (value instanceof Date && Number.isNaN(+value)) refuse(value, "a valid Date")
-  if (value instanceof Uint8Array) return `"${Buffer.from(value).toString("base64")}"`
-  if (Array.isArray(value) || value instanceof Set) return `[${Array.from(value, (element) => printRow(element ?? null))}]`
-  if ("toJSON" in value && typeof value.toJSON === "function") return printRow(value.toJSON())
+  if (value instanceof Uint8Array) return printBytes(Buffer.from(value), marks)
+  if (value instanceof ArrayBuffer) return printBytes(Buffer.from(value), marks)
+  if (Array.isArray(value) || value instanceof Set || (ArrayBuffer.isView(value) && Symbol.iterator in value)) {
+    return `[${Array.from(value as Iterable<unknown>, (element) => print(element ?? null, marks))}]`
+  }
+  if ("toJSON" in value && typeof value.toJSON === "function") return print(value.toJSON(), marks)
   if (!(value instanceof Map) && hidesContent(Object.getPrototypeOf(value))) {
     refuse(value, "a value that a row can hold: it has private content, so it needs a toJSON method")
   }
   let text = ""
   for (const [key, field] of value instanceof Map ? value : Object.entries(value)) {
     const name = literal(key) ?? refuse(key, "a string or a number, as the key of a map must be")
-    if (field !== undefined) text += `${text && ","}${printRow(name)}:${inField(name, field, printRow)}`
+    if (field !== undefined) text += `${text && ","}${printRow(name)}:${inField(name, field, marks ? printSinkRow : printRow)}`
   }
   return `{${text}}`
 }

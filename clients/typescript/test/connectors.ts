@@ -77,6 +77,19 @@ describe("connectors", { concurrency: 4 }, () => {
     assert.deepEqual(lines(path).map(comparable), goldenLines.map(comparable))
   })
 
+  test("the fields of a row type find their columns in every format, however those are spelled", async () => {
+    const Spelled = hf.row({ "Customer Name": hf.string, SHIP_TO: hf.row({ Zip_Code: hf.string }) })
+    const Wanted = hf.row({ customerName: hf.string, shipTo: hf.row({ zipCode: hf.string }) })
+    for (const format of [hf.csv, hf.jsonLines, hf.parquet]) {
+      const path = directory()
+      await run(
+        hf.fromValues([{ "Customer Name": "ann", SHIP_TO: { Zip_Code: "01" } }]).toFiles({ path, format: format(Spelled) }),
+      )
+      const got = await collect(hf.fromFiles({ path, format: format(Wanted) }))
+      assert.deepEqual(got, [{ customerName: "ann", shipTo: { zipCode: "01" } }])
+    }
+  })
+
   test("a spreadsheet is converted, and what fails goes to a file", async () => {
     const [path, letters] = [directory("\ufeffAmount;Customer\r\n12,50;007\r\nmuch;ann\r\n1,25;bob\r\n"), directory()]
     const orders = hf.fromFiles({ path, format: hf.csv(Order) })

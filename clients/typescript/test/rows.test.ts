@@ -58,6 +58,24 @@ test("absent is not null", () => {
   assert.equal(hf.csv().toRow({ a: undefined, b: null, c: new Map([[1, new Set([2n])]]) }), '{"b":null,"c":{"1":[2]}}')
 })
 
+test("a sink takes the values that programs hold", () => {
+  const cases: [unknown, string][] = [
+    [-(2n ** 70n), "-1180591620717411303424"],
+    [new Date(-1), '"1969-12-31T23:59:59.999Z"'],
+    [[Number.NaN, Number.NEGATIVE_INFINITY, -0, undefined], '["NaN","-Infinity",-0,null]'],
+    [new Float32Array([1.5, Number.NaN]), '[1.5,"NaN"]'],
+    [new BigInt64Array([2n ** 62n]), "[4611686018427387904]"],
+    [new URL("https://example.com/a"), '"https://example.com/a"'],
+    [new Map([["a", new Set([Buffer.from("hi"), Buffer.alloc(0), "aGk="])]]), '{"a":["\\u0061Gk=","","aGk="]}'],
+    [new Uint8Array([251]).buffer, '"\\u002bw=="'],
+  ]
+  for (const [x, want] of cases) assert.equal(hf.csv().toRow({ x }), `{"x":${want}}`)
+})
+
+test("bytes have no mark in states and keys", () => {
+  assert.equal(hf.row({ x: hf.bytes }).encode({ x: Buffer.from("hi") }), '{"x":"aGk="}')
+})
+
 test("only an update may lack a field", () => {
   const change = (op: string) => read(hf.debezium(User).codec, `{"op":"${op}","before":{"id":1,"name":null},"after":{"id":1}}`)
   assert.deepEqual(change("u"), { op: "u", key: null, before: { id: 1n }, after: { id: 1n }, time: null })

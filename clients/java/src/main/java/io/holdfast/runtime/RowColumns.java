@@ -8,6 +8,7 @@ import java.lang.invoke.MethodType;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
 import java.math.BigInteger;
+import java.nio.ByteBuffer;
 import java.util.*;
 import java.util.stream.Stream;
 
@@ -17,7 +18,7 @@ public final class RowColumns {
             Map.entry(Byte.class, "TINYINT"), Map.entry(Short.class, "SMALLINT"), Map.entry(Integer.class, "INT"),
             Map.entry(Long.class, "BIGINT"), Map.entry(Float.class, "FLOAT"), Map.entry(Double.class, "DOUBLE"),
             Map.entry(BigDecimal.class, "DECIMAL"), Map.entry(BigInteger.class, "DECIMAL"), Map.entry(byte[].class, "BYTES"),
-            Map.entry(char[].class, "STRING"), Map.entry(UUID.class, "UUID"));
+            Map.entry(ByteBuffer.class, "BYTES"), Map.entry(char[].class, "STRING"), Map.entry(UUID.class, "UUID"));
 
     private RowColumns() {}
 

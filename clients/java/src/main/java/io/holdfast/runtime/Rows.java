@@ -71,7 +71,8 @@ public final class Rows {
             .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS, SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
             .withConfigOverride(Optional.class, o -> o.setIncludeAsProperty(
                     JsonInclude.Value.construct(JsonInclude.Include.NON_NULL, JsonInclude.Include.ALWAYS)))
-            .addModules(new JavaTimeModule(), new Jdk8Module().configureReadAbsentAsNull(true), RowTimes.MODULE, new SimpleModule()
+            .addModules(new JavaTimeModule(), new Jdk8Module().configureReadAbsentAsNull(true), RowTimes.MODULE, RowBytes.MODULE)
+            .addModule(new SimpleModule()
                     .addSerializer(BigDecimal.class, asText(d -> Math.abs(d.scale()) > DECIMAL_DIGITS ? d.toString() : d.toPlainString()))
                     .addDeserializer(byte.class, new SignedBytes(byte.class, (byte) 0))
                     .addDeserializer(Byte.class, new SignedBytes(Byte.class, null)))

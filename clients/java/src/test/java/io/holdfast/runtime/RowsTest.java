@@ -92,6 +92,29 @@ class RowsTest {
     }
 
     @Test
+    void theTypesOfTheJdkComeBack() throws Exception {
+        record Times(Duration took, Period period, OffsetDateTime offset, ZonedDateTime zoned, Instant far, OffsetTime clock) {}
+
+        record Others(DayOfWeek day, java.math.BigInteger whole, OptionalLong count, Optional<UUID> id, Set<Character> set, double[] all) {}
+
+        String times = "{'took':'PT-1M-30.000000001S','period':'P1Y2M','offset':'2026-03-29T01:30:00+05:45',"
+                + "'zoned':'2026-03-29T01:30:00Z','far':'+10000-01-01T00:00:00Z','clock':'01:30+02:00'}";
+        assertEquals(times, again(Times.class, times));
+        String others = "{'day':'MONDAY','whole':18446744073709551616,'count':null,'id':'00000000-0000-0000-0000-000000000001',"
+                + "'set':['a'],'all':['NaN','-Infinity',-0.0]}";
+        assertEquals(others, again(Others.class, others));
+    }
+
+    @Test
+    void bytesAreMarked() throws Exception {
+        record Blobs(byte[] array, java.nio.ByteBuffer buffer, List<Object> any) {}
+
+        Blobs blobs = new Blobs(bytes("hi"), java.nio.ByteBuffer.wrap(bytes("ohi"), 1, 2), List.of(new byte[] {-5}, new byte[0], "aGk="));
+        assertEquals("{'array':'\\u0061Gk=','buffer':'\\u0061Gk=','any':['\\u002bw==','','aGk=']}", text(Rows.write(blobs)));
+        assertEquals("`array` BYTES, `buffer` BYTES, `any` ARRAY<JSON>", RowColumns.declaration(Blobs.class));
+    }
+
+    @Test
     void nothingIsGuessed() {
         Map.of("medium", "1.5", "tiny", "200", "big", "9223372036854775808", "instant", "1700000000", "local", "'2026-03-29T01:30:00Z'")
                 .forEach((column, value) -> refuses(GoldenRow.class, "{'id':1,'" + column + "':" + value + "}", "the column " + column));
