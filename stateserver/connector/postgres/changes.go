@@ -59,7 +59,11 @@ func (d *decoder) bytes(c cell) []byte { return d.text[c.start:c.end] }
 // appendKey appends bytes that are equal for changes whose keys have the same text.
 func (d *decoder) appendKey(dst []byte, c change) []byte {
 	for _, column := range d.key {
-		dst = append(append(dst, d.bytes(c.cells[column])...), 0)
+		if cell := c.cells[column]; cell == null {
+			dst = append(dst, 0xff, 0) // no text has this byte
+		} else {
+			dst = append(append(dst, d.bytes(cell)...), 0)
+		}
 	}
 	return dst
 }
@@ -72,14 +76,15 @@ func (d *decoder) decode(r record) (change, error) {
 	if r.removes {
 		values, deletes = d.onlyKey(values), true
 	}
+	start, encoders, ofChange := len(d.cells), d.plain, d.changelog || string(r.Key) == changeMark
+	if ofChange {
+		encoders = d.ofChanges
+	}
 	for _, i := range d.key {
-		if values[i].IsNull() {
+		// In a change, null may also stand for a value that the database has not logged.
+		if values[i].IsNull() && (values[i] == nil || !d.nullKeys || ofChange) {
 			return change{}, rows.InColumn(d.columns[i].name, rows.ErrNull)
 		}
-	}
-	start, encoders := len(d.cells), d.plain
-	if d.changelog || string(r.Key) == changeMark {
-		encoders = d.ofChanges
 	}
 	for i, v := range values {
 		c := null
@@ -187,14 +192,14 @@ func (d *decoder) onlyKey(values []rows.Value) []rows.Value {
 	return key
 }
 
-// A group has rows with the same columns present, which one statement can write.
+// A group has rows with the same columns present and the same columns of the key null, which one statement can write.
 type group struct {
 	columns []int
 	rows    [][]cell
 }
 
 // groupsOf groups rows in the order of first appearance.
-func groupsOf(all [][]cell) (groups []*group) {
+func (t *table) groupsOf(all [][]cell) (groups []*group) {
 	byShape := map[string]*group{}
 	var shape []byte
 	for _, row := range all {
@@ -202,6 +207,8 @@ func groupsOf(all [][]cell) (groups []*group) {
 		for i, c := range row {
 			if c == absent {
 				shape = binary.BigEndian.AppendUint16(shape, uint16(i))
+			} else if t.nullKeys && c == null && slices.Contains(t.key, i) {
+				shape = binary.BigEndian.AppendUint16(shape, ^uint16(i))
 			}
 		}
 		g := byShape[string(shape)]

@@ -117,6 +117,8 @@ func causeOf(err error) (cause string, lasting bool) {
 		return "the server answered with SQLSTATE " + server.Code + "; its log has the message", false
 	case unverified != nil:
 		return unverified.Error() + "; set ssl.ca.pem to the server's CA", true
+	case strings.Contains(err.Error(), "read only connection"):
+		return "the server is read-only; promote it if it is a replica, or let the URL lead to the primary", false
 	case strings.Contains(err.Error(), "server refused TLS"):
 		return "the server has no TLS; set sslmode to disable to connect without it", true
 	case strings.Contains(err.Error(), "server did not complete authentication"):

@@ -125,12 +125,8 @@ func entryOf(r publish.Row, d *decoder) (entry, error) {
 	if err != nil {
 		return e, err
 	}
-	h := sha256.New()
-	for _, column := range d.key {
-		h.Write(d.bytes(c.cells[column]))
-		h.Write([]byte{0})
-	}
-	e.hash, e.keyed = keyHash(h.Sum(nil)), true
+	sum := sha256.Sum256(d.appendKey(nil, c))
+	e.hash, e.keyed = keyHash(sum[:]), true
 	return e, nil
 }
 

@@ -17,6 +17,7 @@ func TestRows(t *testing.T) {
 	d := start(t)
 	for name, run := range map[string]func(*testing.T){
 		"Golden": d.golden, "Types": d.types, "Dialects": d.dialects, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
+		"NullKeys": d.nullKeys, "Partitions": d.partitions,
 		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding, "FoldingBeyondMemory": d.foldingBeyondMemory,
 	} {
 		t.Run(name, run)
@@ -95,6 +96,37 @@ func (d database) equalKeys(t *testing.T) {
 	sink.Write(t, `{"name":"ada","n":1,"visits":1}`, `{"name":"bob","n":1}`, `-{"name":"BOB","n":1}`)
 	sink.Write(t, `{"name":"Ada","n":1.0,"visits":2}`, `{"name":"ADA","n":"1.00","visits":3}`)
 	d.expect(t, "SELECT name, visits FROM users", "ada|3")
+}
+
+func (d database) nullKeys(t *testing.T) {
+	if d.Query(t, "SELECT current_setting('server_version_num')::int < 150000")[0] == "t" {
+		t.Skip("NULLS NOT DISTINCT needs PostgreSQL 15")
+	}
+	d.Query(t, `CREATE TABLE sums (a text, b numeric, n int, other int, UNIQUE NULLS NOT DISTINCT (a, b));
+		CREATE TABLE distinct_sums (LIKE sums, UNIQUE (a, b))`)
+	sink := d.sink("sums", "key", "a,b")
+	sink.Publish(t)
+	sink.Write(t, `{"a":null,"b":1,"n":1}`, `{"a":"","b":1,"n":2}`, `{"a":null,"b":null,"n":3}`, `{"a":"x","b":null,"n":4}`, `{"a":null,"b":1.0,"n":5}`)
+	sink.Write(t, `{"a":null,"b":null,"n":6,"other":1}`, `{"a":"","b":1,"other":2}`, `{"a":null,"b":1,"other":3}`, `-{"a":"x","b":null}`)
+	d.expect(t, "SELECT a, n, other FROM sums ORDER BY n", "|2|2", "NULL|5|3", "NULL|6|1")
+	for _, c := range [][]string{
+		{"sums", `{"b":1}`}, {"distinct_sums", `{"a":null,"b":1}`}, {"sums", `{"op":"d","before":{"a":null,"b":1}}`, "changelog", "true"},
+	} {
+		sink := d.sink(c[0], append(c[2:], "key", "a,b")...)
+		sink.Complete(t, publishtest.Rows(c[1]))
+		sink.Publish(t)
+		sink.AwaitProblem(t, "column a")
+	}
+}
+
+func (d database) partitions(t *testing.T) {
+	d.Query(t, `CREATE TABLE parted (id int PRIMARY KEY, a int, b int) PARTITION BY RANGE (id);
+		CREATE TABLE low PARTITION OF parted FOR VALUES FROM (0) TO (10); CREATE TABLE high PARTITION OF parted FOR VALUES FROM (10) TO (20)`)
+	sink := d.sink("parted", "key", "id")
+	sink.Publish(t)
+	sink.Write(t, `{"id":1,"a":1,"b":1}`, `{"id":11,"a":1,"b":1}`, `{"id":12,"a":1}`)
+	sink.Write(t, `{"id":1,"a":2}`, `{"id":11,"a":2,"b":2}`, `-{"id":12}`, `{"id":2}`)
+	d.expect(t, "SELECT tableoid::regclass, * FROM parted ORDER BY id", "low|1|2|1", "low|2|NULL|NULL", "high|11|2|2")
 }
 
 func (d database) changelog(t *testing.T) {

@@ -60,7 +60,7 @@ func (w *writer) executeFolded(ctx context.Context, f *folding) error {
 }
 
 func (w *writer) eachGroup(ctx context.Context, all [][]cell, write func(context.Context, *group) error) error {
-	for _, g := range groupsOf(all) {
+	for _, g := range w.groupsOf(all) {
 		for some := range slices.Chunk(g.rows, w.to.size.atMost(len(g.rows))) {
 			if err := write(ctx, &group{g.columns, some}); err != nil {
 				return err
@@ -103,10 +103,21 @@ func (w *writer) insertInto(g *group) string {
 	return fmt.Sprintf("INSERT INTO %s AS target (%s) OVERRIDING SYSTEM VALUE SELECT * FROM given", w.name, w.list(g.columns, "%s", ", "))
 }
 
-func (w *writer) sameKey() string { return w.list(w.key, "stored.%s = given.%[1]s", " AND ") }
+// sameKey returns the condition that matches the rows of a group with stored ones. IS NOT DISTINCT FROM could not use the index.
+func (w *writer) sameKey(g *group) string {
+	conditions := make([]string, len(w.key))
+	for n, i := range w.key {
+		format := "stored.%s = given.%[1]s"
+		if g.rows[0][i] == null {
+			format = "stored.%s IS NULL"
+		}
+		conditions[n] = fmt.Sprintf(format, quote(w.columns[i].name))
+	}
+	return strings.Join(conditions, " AND ")
+}
 
 func (w *writer) delete(ctx context.Context, g *group) error {
-	_, err := w.send(ctx, g, fmt.Sprintf("DELETE FROM %s stored USING given WHERE %s", w.name, w.sameKey()))
+	_, err := w.send(ctx, g, fmt.Sprintf("DELETE FROM %s stored USING given WHERE %s", w.name, w.sameKey(g)))
 	return err
 }
 
@@ -122,7 +133,7 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 	}
 	if len(g.columns) < len(w.columns) { // constraints on the absent columns are checked before a conflict is found
 		if len(others) > 0 {
-			n, err := w.send(ctx, g, fmt.Sprintf("UPDATE %s stored SET %s FROM given WHERE %s", w.name, w.list(others, "%s = given.%[1]s", ", "), w.sameKey()))
+			n, err := w.send(ctx, g, fmt.Sprintf("UPDATE %s stored SET %s FROM given WHERE %s", w.name, w.list(others, "%s = given.%[1]s", ", "), w.sameKey(g)))
 			if err != nil || n == int64(len(g.rows)) {
 				return err
 			}
@@ -131,7 +142,7 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 		if w.ordering != anyOrder {
 			fence = " OFFSET 0" // a join could insert the rows in another order
 		}
-		insert += fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s stored WHERE %s%s)", w.name, w.sameKey(), fence)
+		insert += fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s stored WHERE %s%s)", w.name, w.sameKey(g), fence)
 	}
 	_, err := w.send(ctx, g, fmt.Sprintf("%s ON CONFLICT (%s) DO %s", insert, w.list(w.key, "%s", ", "), action))
 	return err
@@ -144,7 +155,7 @@ func (w *writer) checkIdentities(ctx context.Context, g *group, columns []int) e
 		return nil
 	}
 	differs := w.list(fixed, "stored.%s IS DISTINCT FROM given.%[1]s", " OR ")
-	r := w.run(ctx, g, fmt.Sprintf("SELECT 1 FROM %s stored JOIN given ON %s WHERE %s LIMIT 1", w.name, w.sameKey(), differs))
+	r := w.run(ctx, g, fmt.Sprintf("SELECT 1 FROM %s stored JOIN given ON %s WHERE %s LIMIT 1", w.name, w.sameKey(g), differs))
 	if len(r.Rows) > 0 {
 		return errOtherIdentity
 	}

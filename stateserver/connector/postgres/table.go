@@ -17,6 +17,8 @@ type table struct {
 	name    string // qualified and quoted
 	columns []column
 	key     []int // indexes of columns
+	// nullKeys is set if the key's index is NULLS NOT DISTINCT, so that null is a value of the key like any other.
+	nullKeys bool
 	// generated has the names of the columns that the database computes.
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
@@ -57,7 +59,9 @@ SELECT DISTINCT ON (number) attname, type, modifier, array_type IS NOT NULL, for
 	attidentity = 'a', attgenerated <> ''
 FROM walk JOIN pg_attribute ON attrelid = $1 AND attnum = number ORDER BY number, depth DESC`
 
-const uniqueIndexesQuery = `SELECT json_agg(attname) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+// uniqueIndexesQuery reads indnullsnotdistinct through JSON, because servers before 15 lack that column.
+const uniqueIndexesQuery = `SELECT json_agg(attname), bool_or((to_json(i) ->> 'indnullsnotdistinct')::bool)
+FROM pg_index i JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
 WHERE indrelid = $1 AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL GROUP BY indexrelid`
 
 func isTrue(value []byte) bool { return string(value) == "t" }
@@ -111,10 +115,14 @@ func (t *table) findKey(ctx context.Context, db *connection, c config) error {
 		t.key = append(t.key, i)
 	}
 	r := db.query(ctx, uniqueIndexesQuery, t.oid)
-	if r.Err != nil || slices.ContainsFunc(r.Rows, func(row [][]byte) bool {
+	found := false
+	for _, row := range r.Rows {
 		var names []string
-		return json.Unmarshal(row[0], &names) == nil && slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(c.Key)))
-	}) {
+		if json.Unmarshal(row[0], &names) == nil && slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(c.Key))) {
+			found, t.nullKeys = true, t.nullKeys || isTrue(row[1])
+		}
+	}
+	if r.Err != nil || found {
 		return r.Err
 	}
 	return publish.Misfit(c.table, "the sink's key needs a unique index; run: CREATE UNIQUE INDEX ON %s (%s);", t.name, t.list(t.key, "%s", ", "))

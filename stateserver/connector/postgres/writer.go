@@ -235,7 +235,7 @@ func (w *writer) failedAlone(ctx context.Context, c change, failure error) (err 
 
 // blameValues returns nil if the server cannot even parse the values of a change. Otherwise the failure is a problem of the sink.
 func (w *writer) blameValues(ctx context.Context, c change, failure error) error {
-	unparsed, err := w.underSavepoint(ctx, func() error { return w.run(ctx, groupsOf([][]cell{c.cells})[0], "TABLE given").Err })
+	unparsed, err := w.underSavepoint(ctx, func() error { return w.run(ctx, w.groupsOf([][]cell{c.cells})[0], "TABLE given").Err })
 	if unparsed != nil || err != nil {
 		return err
 	}

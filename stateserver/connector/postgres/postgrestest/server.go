@@ -48,17 +48,19 @@ func Start(t testing.TB, settings ...string) *Server {
 	if <-initdb.Done(); initdb.ExitCode() != 0 {
 		t.Fatalf("initdb failed: %s", s.Log())
 	}
-	s.WriteFile("data/pg_hba.conf", "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
-	t.Cleanup(func() {
-		if s.process != nil {
-			_ = s.process.Signal(syscall.SIGQUIT) // unlike SIGKILL, this frees the shared memory
-			<-s.process.Done()
-		}
-	})
+	s.WriteFile("data/pg_hba.conf", "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+	t.Cleanup(s.stop)
 	s.Restart()
 	_, err = s.psql("postgres", "CREATE USER app PASSWORD '"+Password+"'; CREATE DATABASE shop OWNER app")
 	require.NoError(t, err)
 	return s
+}
+
+func (s *Server) stop() {
+	if s.process != nil {
+		_ = s.process.Signal(syscall.SIGQUIT) // unlike SIGKILL, this frees the shared memory
+		<-s.process.Done()
+	}
 }
 
 // URL returns the address of the database for the user app.
