@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
+from collections import Counter
 from collections.abc import Callable
 from itertools import count
 
@@ -13,29 +14,52 @@ from .errors import StatusError, reason_name
 from .session import LOG_EVERY
 
 STUCK_AFTER = 5.0  # s that the problem of a sink must last: it may have been mended just before the program started
+KAFKA_PATIENCE = 10.0  # s that output for Kafka may make no progress before it is left to the nodes
+KAFKA = "", "kafka"
 
 log = logging.getLogger("holdfast")
 
 
-def _awaited(connector: str) -> bool:
-    return connector not in ("", "kafka")
+def _needs_a_person(sink: job.SinkDescription) -> bool:
+    return sink.problem.outcome == errors.OUTCOME_FINAL or sink.units > 0 and "missing_topic" in sink.problem.metadata
+
+
+def _warn(found: job.JobDescription) -> None:
+    rejected: Counter[str] = Counter()
+    for sink in found.sinks:
+        rejected[sink.operator_uid] += sink.rejected_rows
+    for uid, rows in (+rejected).items():
+        log.warning("the target of the sink %r has rejected %d rows", uid, rows)
+    for uid in sorted({sink.operator_uid for sink in found.sinks if sink.units}):
+        log.warning("the sink %r has not written all of its output yet; the nodes continue (see `holdfast sink list`)", uid)
 
 
 def await_output(spec: job.JobSpec, describe: Callable[[int], job.JobDescription], sleep: Callable[[float], None]) -> None:
     """Returns once the nodes have written the output of a finished job, and raises the problem of a sink that needs a person.
     `describe` gets the number of the try, and returns an empty description if no node answers."""
-    if not any(_awaited(operator.sink.connector) for operator in spec.operators):
+    sinks = [operator.sink for operator in spec.operators]
+    only_kafka = all(sink.connector in KAFKA for sink in sinks)
+    if only_kafka and not any(sink.delivery_guarantee == job.DELIVERY_GUARANTEE_EXACTLY_ONCE for sink in sinks):
         return
-    logged = healthy = time.monotonic()
+    logged = healthy = moved = time.monotonic()
+    units = 0
     for tries in count():
-        found, now = describe(tries), time.monotonic()
-        waiting = [sink for sink in found.sinks if _awaited(sink.connector) and sink.units]
-        if not waiting and found.summary.status == job.JOB_STATUS_FINISHED:
-            for sink in found.sinks:
-                if sink.rejected_rows:
-                    log.warning("the target of the sink %r has rejected %d rows", sink.operator_uid, sink.rejected_rows)
+        try:
+            found = describe(tries)
+        except StatusError:
+            if only_kafka:
+                return
+            raise
+        now, finished = time.monotonic(), found.summary.status == job.JOB_STATUS_FINISHED
+        waiting = [sink for sink in found.sinks if sink.units]
+        stuck = next(filter(_needs_a_person, found.sinks), None)
+        if units != (units := sum(sink.units for sink in waiting if sink.connector in KAFKA)):
+            moved = now
+        must_wait = not only_kafka and (not finished or any(sink.connector not in KAFKA for sink in waiting))
+        may_wait = found.summary.status and (units or not finished) and (stuck or now - moved < KAFKA_PATIENCE)
+        if not must_wait and not may_wait:
+            _warn(found)
             return
-        stuck = next((s for s in found.sinks if _awaited(s.connector) and s.problem.outcome == errors.OUTCOME_FINAL), None)
         if stuck is None:
             healthy = now
         elif now - healthy >= STUCK_AFTER:

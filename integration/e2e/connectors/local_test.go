@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
@@ -51,6 +53,41 @@ func continuesAfterAKill(t *testing.T, job harness.Command) {
 		if want := []string{"2026-03-02,ada,2000.00", "2026-03-03,grace,4000.00"}; !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 			t.Fatalf("the totals are %q, want %q", got, want)
 		}
+	}
+}
+
+func TestRunLocal_StartsItsNodeAgain(t *testing.T) {
+	dir, job := t.TempDir(), python(t, filepath.Join(harness.ModuleRoot(t), "clients", "python", "examples", "first_job", "job.py"))
+	orders := "customer,amount,at\n" + strings.Repeat("ada,0.01,2026-03-02T09:15:00Z\n", 400_000)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "orders.csv"), []byte(orders), 0o644))
+	glob := func(pattern string) []string { names, _ := filepath.Glob(filepath.Join(dir, pattern)); return names }
+	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Patience())
+	defer cancel()
+	var output strings.Builder
+	run := exec.CommandContext(ctx, harness.Binary(t, "holdfast"), append([]string{"run", "--local", "--", job.Path}, job.Args...)...)
+	run.Dir, run.Stdout, run.Stderr = dir, &output, &output
+	run.Env = slices.Concat(os.Environ(), job.Env, []string{"HOLDFASTD=" + harness.Binary(t, "holdfastd"), "HOME=" + t.TempDir(), "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=100 ms"})
+	require.NoError(t, run.Start())
+	await.Until(t, harness.Patience(), "a checkpoint", func() bool { return len(glob(".holdfast/local/checkpoints/*/chk-*")) > 0 })
+
+	var local struct{ Nodes []struct{ Pid int } }
+	text, err := os.ReadFile(filepath.Join(dir, ".holdfast", "local", "cluster.json"))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &local))
+	if local.Nodes[0].Pid <= 0 {
+		t.Fatalf("the node has no pid in %s", text)
+	}
+	require.NoError(t, syscall.Kill(local.Nodes[0].Pid, syscall.SIGKILL))
+
+	if err := run.Wait(); err != nil || !strings.Contains(output.String(), "the private node has died, and starts again") {
+		t.Fatalf("the run ended with %v:\n%s", err, &output)
+	}
+	totals := glob("totals/*.csv")
+	if len(totals) != 1 {
+		t.Fatalf("got the files %q, want one", totals)
+	}
+	if got, _ := os.ReadFile(totals[0]); string(got) != "day,customer,total\n2026-03-02,ada,4000.00\n" {
+		t.Errorf("the totals are %q", got)
 	}
 }
 

@@ -8,23 +8,19 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
+	"github.com/holdfast-io/holdfast/internal/engine/sinkwatch"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-const (
-	// progressEvery is the least time between two lines about progress.
-	progressEvery = 5 * time.Second
-	// stuckAfter is how long the problem of a sink must have lasted. It may have been mended just before the program started.
-	stuckAfter = 5 * time.Second
-)
+// progressEvery is the least time between two lines about progress.
+const progressEvery = 5 * time.Second
 
 // endWatch follows a job that somebody expects to end (docs/simple-mode.md, S28).
 type endWatch struct {
 	progress   string
 	progressAt time.Time
-	// stuckSince is zero unless a sink needs a person.
-	stuckSince time.Time
+	sinks      sinkwatch.Watch
 }
 
 // newProgress returns the progress of a job if that is worth a line in the log, and otherwise "".
@@ -43,23 +39,14 @@ func (w *endWatch) obstacle(job *holdfastv1.JobDescription, now time.Time) error
 	if files && job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		return stuck("the job is SUSPENDED", job.GetReason())
 	}
-	finished := job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED
-	i := slices.IndexFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {
-		return s.GetProblem().GetOutcome() == holdfastv1.Outcome_OUTCOME_FINAL && (files || finished && awaited(s.GetConnector()))
-	})
-	switch {
-	case i < 0:
-		w.stuckSince = time.Time{}
-	case w.stuckSince.IsZero():
-		w.stuckSince = now
-	case now.Sub(w.stuckSince) >= stuckAfter:
-		return stuck(fmt.Sprintf("the sink %q cannot write its output, which the job keeps", job.GetSinks()[i].GetOperatorUid()), job.GetSinks()[i].GetProblem())
+	if !files && job.GetSummary().GetStatus() != holdfastv1.JobStatus_JOB_STATUS_FINISHED {
+		return nil
+	}
+	if s := w.sinks.Stopped(job, now); s != nil {
+		return &obstacleError{&slot.FatalError{Reason: s.GetProblem().GetReason(), Message: sinkwatch.Reason(s)}}
 	}
 	return nil
 }
-
-// awaited reports whether a program waits for the output of a sink before it ends. For Kafka it does not.
-func awaited(connector string) bool { return connector != "" && connector != "kafka" }
 
 // obstacleError is a problem that a program would meet again until a person acts.
 type obstacleError struct{ cause *slot.FatalError }
@@ -95,27 +82,32 @@ func (r *reporter) retryInput(ctx context.Context) {
 	}
 }
 
-// awaitOutput returns once the nodes have written all output of a finished job.
+// awaitOutput returns once the nodes have written all output of a finished job. Output for Kafka that makes no progress is left to them.
 func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) error {
-	if !slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
-		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE && awaited(o.GetSink().GetConnector())
-	}) {
+	if !publishes(spec) {
 		return nil
 	}
+	onlyKafka := !slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
+		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE && !sinkwatch.IsKafka(o.GetSink().GetConnector())
+	})
 	var end endWatch
 	logged := time.Now()
 	for i := 0; ; i++ {
 		job, err := r.describe(ctx, r.addresses.At(i))
+		if err != nil && onlyKafka {
+			return nil
+		}
 		if err != nil && !mayTryAgain(err) {
 			return cmp.Or(ctx.Err(), fmt.Errorf("the job has finished, but it is unknown whether all its output is written: %w", err))
 		}
-		waits := slices.ContainsFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool { return awaited(s.GetConnector()) && s.GetUnits() > 0 })
-		if !waits && job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED {
-			r.logRejected(job)
-			return nil
-		}
 		if err := end.obstacle(job, time.Now()); err != nil {
 			return err
+		}
+		if !end.sinks.WaitsForKafka(job, time.Now()) && (onlyKafka || othersAreWritten(job)) {
+			for _, line := range sinkwatch.Warnings(job) {
+				r.env.Log.Warn(line)
+			}
+			return nil
 		}
 		if time.Since(logged) >= 2*progressEvery {
 			logged = time.Now()
@@ -129,11 +121,10 @@ func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) er
 	}
 }
 
-// logRejected warns of the rows that the sinks of a finished job have skipped or kept as dead letters.
-func (r *reporter) logRejected(job *holdfastv1.JobDescription) {
-	for _, s := range job.GetSinks() {
-		if n := s.GetRejectedRows(); n > 0 {
-			r.env.Log.Warn(fmt.Sprintf("the target of the sink %q has rejected %d rows", s.GetOperatorUid(), n))
-		}
-	}
+// othersAreWritten reports whether a job has finished, and has no output left except for Kafka.
+func othersAreWritten(job *holdfastv1.JobDescription) bool {
+	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
+		!slices.ContainsFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {
+			return !sinkwatch.IsKafka(s.GetConnector()) && s.GetUnits() > 0
+		})
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
@@ -29,6 +30,8 @@ const (
 	localRoot = ".holdfast"
 	// startLimit is how long a private node may take to serve.
 	startLimit = time.Minute
+	// nodeRestarts is how often a run starts its private node again.
+	nodeRestarts = 3
 )
 
 // localDir returns the directory of the private node for a value of --job.
@@ -47,7 +50,11 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 		return err
 	}
 	defer lock.Close()
-	c, err := a.startLocal(ctx, dir, f)
+	binary, err := procs.Find("holdfastd", "HOLDFASTD")
+	if err != nil {
+		return err
+	}
+	c, err := a.startLocal(ctx, binary, dir, f)
 	if c != nil {
 		defer func() { _, _ = c.Stop(true) }() // the node dies with this process in any case, and has everything on disk
 	}
@@ -58,13 +65,51 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 	if base.Env = localDefaults(c); a.Format != render.FormatJSON {
 		base.Stdout, base.Stderr = a.Stdout, a.Stderr
 	}
+	ctx, stopKeeping := a.keepNode(ctx, c, binary)
 	err = a.supervise(ctx, f, name, base)
 	settled, problem := a.settled(ctx, err == nil)
+	interrupted := ctx.Err()
+	if lost := stopKeeping(); lost != nil {
+		return lost
+	}
 	if settled {
 		return err
 	}
 	a.Note("%s has an unfinished job: the same command continues it, and --fresh starts from scratch. For other commands, start its node with `holdfast cluster start --dir %[1]s`", dir)
-	return cmp.Or(err, ctx.Err(), error(exit.Errorf(exit.Failure, "a sink has not written all of its output%s", problem)))
+	return cmp.Or(err, interrupted, error(exit.Errorf(exit.Failure, "a sink has not written all of its output%s", problem)))
+}
+
+// keepNode starts the private node again whenever it dies. If that fails or happens too often, it ends the returned context. stop ends
+// the watch, and returns the reason why the node is gone, or nil.
+func (a *Commands) keepNode(ctx context.Context, c *nodes.Cluster, binary string) (_ context.Context, stop func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	lost := make(chan error, 1)
+	bug.Go(func() {
+		lost <- a.restartNode(ctx, c, binary)
+		cancel()
+	})
+	return ctx, func() error {
+		cancel()
+		return <-lost
+	}
+}
+
+// restartNode returns nil when ctx ends.
+func (a *Commands) restartNode(ctx context.Context, c *nodes.Cluster, binary string) error {
+	for deaths := 0; jobs.Pause(ctx, jobPoll) == nil; {
+		n := c.Nodes()[0]
+		if n.Running() {
+			continue
+		}
+		if deaths++; deaths > nodeRestarts {
+			return exit.Errorf(exit.Failure, "the private node has died %d times; its log is %s. The same command continues the job", deaths, n.Log())
+		}
+		a.Note("the private node has died, and starts again; its log is %s", n.Log())
+		if _, err := c.Start(binary); err != nil {
+			return exit.Errorf(exit.Failure, "the private node has died, and cannot start again: %w", err)
+		}
+	}
+	return nil
 }
 
 // lockLocal keeps a second run from using the same node.
@@ -81,11 +126,7 @@ func lockLocal(dir string) (*os.File, error) {
 }
 
 // startLocal starts the private node, and directs later calls to it.
-func (a *Commands) startLocal(ctx context.Context, dir string, f runFlags) (*nodes.Cluster, error) {
-	binary, err := procs.Find("holdfastd", "HOLDFASTD")
-	if err != nil {
-		return nil, err
-	}
+func (a *Commands) startLocal(ctx context.Context, binary, dir string, f runFlags) (*nodes.Cluster, error) {
 	c, err := layOutLocal(dir, f)
 	if err != nil {
 		return nil, err
@@ -136,7 +177,7 @@ func localDefaults(c *nodes.Cluster) (env []string) {
 }
 
 // settled reports whether the private node has nothing left to do for the run. After a success it waits for the output of ended jobs, which a
-// program leaves to the node if it goes to Kafka. After a failure, a job that has not ended is unfinished too.
+// program leaves to the node if Kafka is slow to take it. After a failure, a job that has not ended is unfinished too.
 func (a *Commands) settled(ctx context.Context, succeeded bool) (settled bool, problem string) {
 	c, _, err := a.Open()
 	if err != nil {

@@ -71,9 +71,10 @@ second signal kills them at once. The job then waits for another run; ` + "`hold
 
 The command gives up if the program fails five times in a row before it has submitted a job. A
 process that exits with code 78 (EX_CONFIG) reports that the program cannot run as it is: the
-command then stops all processes and exits with code 5. Otherwise the exit code is 0 if the
-job FINISHED and 1 if it FAILED or was CANCELED. With --local, it is also 1 as soon as the
-code of a bounded job has failed twice at the same place.`,
+command then stops all processes and exits with code 5. The code is also 5 if a sink of a
+finished job has stopped. Otherwise the exit code is 0 if the job FINISHED and 1 if it FAILED
+or was CANCELED. With --local, it is also 1 as soon as the code of a bounded job has failed
+twice at the same place, or the private node has died for the fourth time.`,
 		Example: "  holdfast run --local -- python3 job.py\n  holdfast run -- ./my-program --topic input-topic\n  holdfast run -p 2 --standby 1 --job counts -- python3 counts.py\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab -n -- ./my-program   # holdfast stop wrote it\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab --take-over -- ./my-program   # its cluster is lost",

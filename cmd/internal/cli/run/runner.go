@@ -188,7 +188,7 @@ func (r *runner) look(ctx context.Context) bool {
 	return r.ended
 }
 
-// stillWriting reports whether a finished job has output that its program waits for, which is all but Kafka's.
+// stillWriting reports whether a finished job has output for which its program must keep running, which is all but Kafka's.
 func stillWriting(job *holdfastv1.JobDescription) bool {
 	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
 		slices.ContainsFunc(view.SinksOf(job.GetSinks()), func(s view.Sink) bool { return s.Units > 0 && s.Gathered() })
@@ -328,7 +328,7 @@ func (r *runner) outcome(ctx context.Context, err error) error {
 	case !r.ended:
 		return asFailure(err)
 	}
-	return r.jobOutcome(r.last)
+	return r.jobOutcome(ctx, r.last)
 }
 
 // whatStays says what becomes of a job whose run was interrupted.
@@ -339,11 +339,11 @@ func whatStays(job *holdfastv1.JobSummary) string {
 	return fmt.Sprintf("the job %[1]s continues when its program runs again; `holdfast stop %[1]s` ends it with a savepoint", job.GetName())
 }
 
-func (r *runner) jobOutcome(job *holdfastv1.JobDescription) error {
+func (r *runner) jobOutcome(ctx context.Context, job *holdfastv1.JobDescription) error {
 	summary := job.GetSummary()
 	if summary.GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED {
 		r.line(runLine{Event: "finished", Job: summary.GetName()}, "the job %s is FINISHED", summary.GetName())
-		return nil
+		return r.awaitKafka(ctx, job)
 	}
 	message := fmt.Sprintf("the job %s is %s", summary.GetName(), view.StatusName(summary.GetStatus()))
 	if reason := view.ErrorOf(job.GetReason()); reason != nil {

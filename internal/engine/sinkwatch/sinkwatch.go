@@ -1,0 +1,94 @@
+// Package sinkwatch tells from the descriptions of a bounded job whether its output is still to be waited for, and whether a sink has
+// stopped (docs/simple-mode.md, S28).
+package sinkwatch
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// stoppedAfter is how long the problem of a sink must have lasted. It may have been mended just before the program started.
+	stoppedAfter = 5 * time.Second
+	// kafkaPatience is how long output for Kafka may make no progress before it is left to the nodes.
+	kafkaPatience = 10 * time.Second
+)
+
+// Watch follows one job. The zero value is ready for use by one goroutine.
+type Watch struct {
+	// problemSince is zero unless a sink needs a person.
+	problemSince time.Time
+	// units is the number of units that wait for Kafka, and has been so since unitsSince.
+	units      uint32
+	unitsSince time.Time
+}
+
+// IsKafka reports whether a connector is that of Kafka, whose output a program does not wait for without limit.
+func IsKafka(connector string) bool { return connector == "" || connector == "kafka" }
+
+// Stopped returns a sink that has needed a person for some seconds, or nil.
+func (w *Watch) Stopped(job *holdfastv1.JobDescription, now time.Time) *holdfastv1.SinkDescription {
+	i := slices.IndexFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {
+		lacksTopic := finished(job) && s.GetUnits() > 0 && s.GetProblem().GetMetadata()["missing_topic"] != ""
+		return s.GetProblem().GetOutcome() == holdfastv1.Outcome_OUTCOME_FINAL || lacksTopic
+	})
+	switch {
+	case i < 0:
+		w.problemSince = time.Time{}
+	case w.problemSince.IsZero():
+		w.problemSince = now
+	case now.Sub(w.problemSince) >= stoppedAfter:
+		return job.GetSinks()[i]
+	}
+	return nil
+}
+
+// WaitsForKafka reports whether a job that has ended has output for Kafka that is worth waiting for: the output is being published, or
+// Stopped is about to return its sink.
+func (w *Watch) WaitsForKafka(job *holdfastv1.JobDescription, now time.Time) bool {
+	var units uint32
+	for _, s := range job.GetSinks() {
+		if IsKafka(s.GetConnector()) {
+			units += s.GetUnits()
+		}
+	}
+	if units != w.units || w.unitsSince.IsZero() {
+		w.units, w.unitsSince = units, now
+	}
+	return (units > 0 || !finished(job)) && (now.Sub(w.unitsSince) < kafkaPatience || !w.problemSince.IsZero())
+}
+
+func finished(job *holdfastv1.JobDescription) bool {
+	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED
+}
+
+// Reason says why the run of a job ends at a sink that has stopped.
+func Reason(s *holdfastv1.SinkDescription) string {
+	return fmt.Sprintf("the sink %q cannot write its output, which the job keeps: %s", s.GetOperatorUid(), s.GetProblem().GetMessage())
+}
+
+// Warnings returns a line for each operator whose target has rejected rows, or whose output is left to the nodes.
+func Warnings(job *holdfastv1.JobDescription) (lines []string) {
+	rejected, waits := map[string]uint64{}, map[string]bool{}
+	var operators []string
+	for _, s := range job.GetSinks() {
+		uid := s.GetOperatorUid()
+		if !slices.Contains(operators, uid) {
+			operators = append(operators, uid)
+		}
+		rejected[uid] += s.GetRejectedRows()
+		waits[uid] = waits[uid] || s.GetUnits() > 0
+	}
+	for _, uid := range operators {
+		if rejected[uid] > 0 {
+			lines = append(lines, fmt.Sprintf("the target of the sink %q has rejected %d rows", uid, rejected[uid]))
+		}
+		if waits[uid] {
+			lines = append(lines, fmt.Sprintf("the sink %q has not written all of its output yet; the nodes continue (see `holdfast sink list`)", uid))
+		}
+	}
+	return lines
+}
