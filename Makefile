@@ -129,7 +129,7 @@ test-quick-librdkafka:
 	scripts/with-librdkafka.sh scripts/gotest.sh librdkafka $(UNIT_LIMIT) ./$(LIBRDKAFKA) -- $(UNIT_FLAGS)
 
 .PHONY: test-all
-test-all: test-unit test-python test-typescript test-java test-compat test-generated test-conformance test-integration test-e2e test-debezium ## every test, each for its default length: about an hour
+test-all: test-unit test-python test-typescript test-java test-compat test-generated test-conformance test-integration test-e2e test-debezium test-registry ## every test, each for its default length: about an hour
 
 .PHONY: sample
 sample: export QUICK_INTEGRATION := $(QUICK_INTEGRATION)
@@ -173,6 +173,11 @@ test-examples: build postgres ## every recipe of the cookbook in each of its lan
 test-debezium: postgres ## every type of PostgreSQL through the real Debezium, Kafka and the sink into a second table
 	integration/debezium/debezium.sh
 	HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/debezium scripts/e2e.sh $(INTEGRATION_LIMIT) -count=1 $(TEST_ARGS)
+
+.PHONY: test-registry
+test-registry: ## the formats of a Schema Registry against the real Apicurio Registry
+	integration/apicurio/apicurio.sh
+	HOLDFAST_TEST_APICURIO=1 scripts/gotest.sh registry $(UNIT_LIMIT) ./integration/apicurio -- -count=1 $(TEST_ARGS)
 
 .PHONY: test-compat-rescale
 test-compat-rescale:
