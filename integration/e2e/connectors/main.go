@@ -1,5 +1,6 @@
 // Command connectors is the short job in Go. The tests of this package run it, and its equivalent in each other language, while they
 // kill programs, nodes and the database. It numbers the orders of each customer, and writes them to a table and to Parquet files.
+// With the variable COPIES it is the job of copies.go instead.
 package main
 
 import (
@@ -31,6 +32,10 @@ func number(r row, count *int64, out holdfast.Collector[row]) error {
 }
 
 func main() {
+	if copies := os.Getenv("COPIES"); copies != "" {
+		copyGoldenRows(copies)
+		return
+	}
 	env := holdfast.GetExecutionEnvironment()
 	avro := kafka.NewSource(os.Getenv("ORDERS"), kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}).
 		WithStartingOffsets(kafka.Earliest()).WithFormat(format.Registry(os.Getenv("REGISTRY")))
