@@ -20,7 +20,7 @@ func TestErrors(t *testing.T) {
 func (d database) anyCode(t *testing.T) {
 	d.Query(t, `CREATE EXTENSION hstore; CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
 		IF new.code IS NOT NULL THEN RAISE 'private' USING ERRCODE = new.code; END IF; RETURN new; END$$`)
-	bad := []string{`"h":"private"`, `"v":"'private"`, `"r":"private"`, `"p":"private ("`, `"code":"U0001"`, `"code":"42501"`, `"code":"XX000"`, `"code":"53000"`}
+	bad := []string{`"h":"private"`, `"v":"'private"`, `"r":"private_table"`, `"p":"private ("`, `"code":"U0001"`, `"code":"42501"`, `"code":"XX000"`, `"code":"53000"`}
 	d.bothWays(t, "h hstore, v tsvector, r regclass, p jsonpath, code text", func(sink publishtest.Connected, table string) {
 		d.Query(t, "CREATE TRIGGER refuse BEFORE INSERT ON "+table+" FOR EACH ROW EXECUTE FUNCTION refuse()")
 		var values []string
