@@ -75,13 +75,14 @@ const planTimeout, endTimeout = 10 * time.Second, 5 * time.Second
 func (s *Service) Run(stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]) error {
 	x := newSession(s.cfg, stream)
 	defer x.end(errGone)
-	plans := make(chan *simplev1.Plan, 1)
+	plans, unsent := make(chan *simplev1.Plan, 1), make(chan *simplev1.Log, 1)
 	go x.read(plans)
 	select {
 	case plan := <-plans:
-		go x.speak()
+		go func() { unsent <- x.speak() }()
 		go s.execute(x, plan)
 	case <-x.ctx.Done():
+		unsent <- nil
 	}
 	<-x.ctx.Done()
 	last, ok := errors.AsType[ending](context.Cause(x.ctx))
@@ -89,7 +90,7 @@ func (s *Service) Run(stream grpc.BidiStreamingServer[simplev1.RunRequest, simpl
 		return statusOf(context.Cause(x.ctx))
 	}
 	sent := make(chan error, 1)
-	go func() { sent <- x.sendLast(last.End) }()
+	go func() { sent <- x.sendLast(<-unsent, last.End) }()
 	select {
 	case err := <-sent:
 		return err

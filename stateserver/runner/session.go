@@ -248,8 +248,9 @@ func (x *session) change(change func()) {
 	change()
 }
 
-// speak sends heartbeats, requests for reports, and lines of the log until the session ends.
-func (x *session) speak() {
+// speak sends heartbeats, requests for reports, and lines of the log until the session ends. It returns a line that it has taken but
+// could no longer send, or nil.
+func (x *session) speak() *simplev1.Log {
 	beats, looks, asks := time.NewTicker(x.cfg.HeartbeatInterval), time.NewTicker(lookEvery), time.NewTicker(reportEvery)
 	defer asks.Stop()
 	defer beats.Stop()
@@ -263,17 +264,37 @@ func (x *session) speak() {
 		case <-looks.C:
 			x.beat(false)
 		case line := <-x.lines:
-			x.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Log{Log: line}})
+			if !x.sendLog(line) {
+				return line
+			}
 		case <-x.ctx.Done():
-			return
+			return nil
 		}
 	}
 }
 
-// sendLast sends the lines that are left, and the end.
-func (x *session) sendLast(end *simplev1.End) error {
+// sendLog sends a line, and reports false if the session has ended before that.
+func (x *session) sendLog(line *simplev1.Log) bool {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
+	if x.ctx.Err() != nil {
+		return false
+	}
+	if err := x.stream.Send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Log{Log: line}}); err != nil {
+		x.end(err)
+	}
+	return true
+}
+
+// sendLast sends the line that speak has returned, the lines after it, and the end.
+func (x *session) sendLast(unsent *simplev1.Log, end *simplev1.End) error {
+	x.sendMu.Lock()
+	defer x.sendMu.Unlock()
+	if unsent != nil {
+		if err := x.stream.Send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Log{Log: unsent}}); err != nil {
+			return err
+		}
+	}
 	for range len(x.lines) {
 		select {
 		case line := <-x.lines:
