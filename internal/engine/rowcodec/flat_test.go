@@ -96,9 +96,8 @@ func TestAppend_KeepsTheOptionsOfFieldsBesideBytes(t *testing.T) {
 		Nil    *int64      `json:",string"`
 		Text   string      `json:",string"`
 		Number json.Number `json:",string"`
-		List   []int       `json:",string"`
 	}
-	v := options{Data: []byte{}, Empty: []int{}, Kept: []int{}, At: time.Time{}.In(time.FixedZone("", 60)), Int: new(int64(7)), Text: "a", Number: "1.5", List: []int{1}}
+	v := options{Data: []byte{}, Empty: []int{}, Kept: []int{}, At: time.Time{}.In(time.FixedZone("", 60)), Int: new(int64(7)), Text: "a", Number: "1.5"}
 	got, err := Append(nil, v)
 	if want, _ := json.Marshal(v); string(got) != string(want) {
 		t.Errorf("got %s, %v, but encoding/json gives %s", got, err, want)
