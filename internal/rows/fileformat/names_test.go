@@ -106,3 +106,11 @@ func TestRowType_ConvertsTheTimesOfParquet(t *testing.T) {
 	f := typed(t, "parquet&time-zone=+01:00", "a DATE, b TIMESTAMP, c TIMESTAMP_LTZ")
 	rowstest.Equal(t, "rows", read(f, data, 9), []string{`{"a":"2026-01-02","b":"2026-01-02T00:00:00","c":"2026-01-02T00:00:00Z"}`, `{"a":null,"b":null,"c":null}`})
 }
+
+func TestRowType_CutsNanosecondsForPython(t *testing.T) {
+	const row = `{"a":"2026-01-02T23:59:59.999999999","b":"2026-01-02T23:59:59.999999999Z"}`
+	data := write(t, "parquet&columns=a TIMESTAMP(9), b TIMESTAMP_LTZ(9)", []string{row})
+	f := typed(t, "parquet", "a TIMESTAMP WITH OPTIONAL TIME ZONE, b TIMESTAMP WITH OPTIONAL TIME ZONE")
+	rowstest.Equal(t, "Python", read(f, data, 9), []string{strings.ReplaceAll(row, ".999999999", ".999999")})
+	rowstest.Equal(t, "others", read(typed(t, "parquet", "a TIMESTAMP, b TIMESTAMP_LTZ"), data, 9), []string{row})
+}

@@ -72,33 +72,43 @@ func respell(n *node, t *rows.Type) error {
 	return err
 }
 
-// timeKind returns Date or Timestamp for such a column, and JSON for any other.
-func timeKind(n *node) rows.Kind {
+// timeFor returns the type to which a column of times is converted for a field, or nil if its values can stay.
+func timeFor(n *node, field rows.Type) *rows.Type {
+	kind, inNanos := rows.Date, false
 	switch t := logicalType(n.element).(type) {
 	case *format.DateType:
-		return rows.Date
 	case *format.TimestampType:
-		if !t.IsAdjustedToUTC {
-			return rows.Timestamp
+		_, inNanos = t.Unit.Value.(*format.NanoSeconds)
+		if kind = rows.Timestamp; t.IsAdjustedToUTC {
+			kind = rows.Instant
 		}
+	default:
+		return nil
 	}
-	return rows.JSON
+	fits := field.Kind == kind || field.OptionalZone && kind == rows.Timestamp
+	switch {
+	case fits && field.OptionalZone && inNanos: // Python would round, also into the next day
+		return &rows.Type{Kind: kind, Precision: field.Precision}
+	case fits || !field.Kind.Temporal() || kind == rows.Instant:
+		return nil
+	}
+	field.Precision = 9
+	return &field
 }
 
 // withTimesOf converts dates and local times whose fields have another kind of time. pandas, for example, writes dates as timestamps.
 // A value that does not fit stays as it is, for the program to reject.
 func (r *reader) withTimesOf(fields rows.Columns, root *node, members []member) []member {
 	for i, m := range members {
-		field, kind := slices.IndexFunc(fields, func(c rows.Column) bool { return c.Name == m.name }), timeKind(root.children[i])
-		if field < 0 || kind == rows.JSON {
+		field := slices.IndexFunc(fields, func(c rows.Column) bool { return c.Name == m.name })
+		if field < 0 {
 			continue
 		}
-		t := fields[field].Type
-		if !t.Kind.Temporal() || t.Kind == kind || t.OptionalZone && kind == rows.Timestamp {
+		t := timeFor(root.children[i], fields[field].Type)
+		if t == nil {
 			continue
 		}
-		t.Precision = 9
-		normalize := r.converter.Normalizer(&t)
+		normalize := r.converter.Normalizer(t)
 		members[i].value = converted(m.value, func(dst []byte, v rows.Value) ([]byte, error) {
 			if out, err := normalize(dst, v); err == nil {
 				return out, nil
