@@ -72,7 +72,7 @@ func (s *Source) ForNodes(row reflect.Type) *simplev1.ConnectorSource {
 	case s.properties["format"] == "csv":
 		c.Properties = s.properties.WithColumns(columns)
 	default:
-		c.RowType = columns
+		c.RowType = rowcodec.RowType(row)
 	}
 	return c
 }

@@ -1,13 +1,15 @@
-"""Adapts the forms of rows that msgspec and pydantic do not read by themselves: Avro's unions, and bytes in a pydantic model."""
+"""Adapts the forms of rows that msgspec and pydantic do not read by themselves, such as Avro's unions and whole floats."""
 
 from __future__ import annotations
 
 import base64
+import re
 from collections.abc import Callable, Mapping
+from datetime import timedelta
 from decimal import Decimal
 from functools import lru_cache
 from types import NoneType
-from typing import Any
+from typing import Any, Literal
 
 import msgspec
 
@@ -15,6 +17,10 @@ from .changes import Absent
 from .columns import columns_of
 from .schemas import is_model, make_model
 from .typewalk import UNIONS, parts
+
+INTEGER_DIGITS = 38
+DAYS_AND_CLOCK = re.compile(r"^(?:(\d+) days?,? )?(\d+):(\d\d):(\d\d(?:\.\d+)?)$")  # from Python, pandas and PostgreSQL
+SECONDS = re.compile(r"^(-?)([\d.]+)s$")
 
 _parse = msgspec.json.Decoder(float_hook=Decimal).decode
 _print = msgspec.json.Encoder(decimal_format="number").encode
@@ -64,6 +70,24 @@ def _untagged(value: Any, branches: list[Any]) -> Any:
 def without_union_tags(row: Any, type_: Any) -> bytes:
     """Replaces `{"long": 7}` by `7` wherever the type has a union, such as `int | str`, that takes no object."""
     return _print(_adapted(_parse(row), type_, _untagged))
+
+
+def _respelled(value: Any, branches: list[Any]) -> Any:
+    if branches == [timedelta] and isinstance(value, str):
+        return DAYS_AND_CLOCK.sub(lambda m: f"P{m[1] or 0}DT{m[2]}H{m[3]}M{m[4]}S", SECONDS.sub(r"\1PT\2S", value))
+    is_whole = isinstance(value, Decimal) and value.adjusted() < INTEGER_DIGITS and value == value.to_integral_value()
+    takes_fractions = float in branches or Decimal in branches
+    return int(value) if is_whole and not takes_fractions and any(map(_is_integer, branches)) else value
+
+
+def _is_integer(hint: Any) -> bool:
+    kind, args = parts(hint)
+    return isinstance(args[0], int) if kind is Literal else isinstance(kind, type) and issubclass(kind, int)
+
+
+def respelled(row: Any, type_: Any) -> bytes:
+    """Replaces `4.0` by `4` where the type has an integer, and `"90s"` or `"0:01:30"` by ISO 8601 where it has a timedelta."""
+    return _print(_adapted(_parse(row), type_, _respelled))
 
 
 def make_row_model(kind: Any, found: Any) -> Any:

@@ -14,11 +14,12 @@ from .changes import ABSENT, Change, changed_type
 from .columns import columns_of
 from .defaults import has_class_defaults, set_defaults
 from .errors import JobProgramError, UnreadableError
-from .rowforms import make_row_model, without_union_tags
+from .rowforms import make_row_model, respelled, without_union_tags
 from .schemas import NO_VALUE, WithGaps, is_model
 from .typewalk import Known, fields_of, parts
 
 NUMBER_AS_TEXT = re.compile(r"Expected `(int|float)\b[^`]*`, got `str`")
+OTHER_SPELLING = re.compile(r"Expected `[^`]*\bint\b[^`]*`, got `float`|Invalid ISO8601 duration")
 UNION_AS_OBJECT = re.compile(r"Expected `[^`]* \| [^`]*`, got `object`")
 NULL = msgspec.Raw(b"null")
 
@@ -41,6 +42,8 @@ class _Decoder:
             return self.strict(data)
         except msgspec.ValidationError as error:
             if UNION_AS_OBJECT.match(str(error)) and (plain := without_union_tags(data, self._type)) != data:
+                return self(plain)
+            if OTHER_SPELLING.match(str(error)) and (plain := respelled(data, self._type)) != data:
                 return self(plain)
             if not NUMBER_AS_TEXT.match(str(error)):
                 raise

@@ -4,7 +4,7 @@ import json
 import math
 import pickle
 from dataclasses import dataclass, field, make_dataclass
-from datetime import datetime, time, timezone
+from datetime import datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
 from typing import NamedTuple, TypedDict
@@ -16,6 +16,7 @@ from goldenrows import GOLDEN, Golden
 
 import holdfast as hf
 from holdfast.columns import declaration
+from holdfast.errors import UnreadableError
 from holdfast.rows import reader_of
 from holdfast.rowvalues import to_row
 from holdfast.testing import StreamTest
@@ -123,6 +124,21 @@ def test_only_the_row_type_says_that_a_datetime_needs_no_offset():
     assert source.properties["columns"] == "`at` TIMESTAMP_LTZ NOT NULL"
     assert source.row_type == "`at` TIMESTAMP WITH OPTIONAL TIME ZONE NOT NULL"
     assert hf.FileSource("visits", hf.Csv("at TIMESTAMP_LTZ NOT NULL")).of_type(kind).row_type == ""
+
+
+def test_a_whole_float_fits_an_integer():
+    kind = make_dataclass("Line", [("n", int | None), ("all", list[int]), ("weight", float), ("at", datetime | None)])
+    row = {"n": 4.0, "all": [1e16, -2.0], "weight": 2.0, "at": None}
+    assert repr(read(kind, row)) == "Line(n=4, all=[10000000000000000, -2], weight=2.0, at=None)"
+    for wrong in ({"n": 4.5}, {"n": 1e300}, {"at": 1700000000}):
+        with pytest.raises(UnreadableError, match=f"at `..{next(iter(wrong))}`"):
+            read(kind, row | wrong)
+
+
+def test_spellings_of_durations():
+    kind = make_dataclass("Laps", [("took", list[timedelta])])
+    seconds = {"PT1M30.5S": 90.5, "-90.500s": -90.5, "P1DT0S": 86400, "0:01:30": 90, "1 days 00:00:01.500000": 86401.5}
+    assert [took.total_seconds() for took in read(kind, {"took": list(seconds)}).took] == list(seconds.values())
 
 
 def test_null_gives_the_default_of_a_field_that_cannot_be_none():

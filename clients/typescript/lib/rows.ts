@@ -51,13 +51,19 @@ export const asObject = (value: unknown): UntypedRow =>
   typeof value === "object" && value && !(Symbol.iterator in value) ? (value as UntypedRow) : mismatch(value, "an object")
 
 const NUMBER = /^[-+]?\d+(\.\d+)?([eE][-+]?\d+)?$/
+const WHOLE_OR_FLOAT = /^[-+]?\d{1,19}(\.\d{1,1000})?([eE][-+]?\d{1,2})?$/
 const FLOAT = new RegExp(`${NUMBER.source}|^(NaN|-?Infinity)$`)
 const INSTANT = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[-+]\d\d:?\d\d)$/
 
 function toInt64(value: unknown): bigint {
   if (Number.isSafeInteger(value)) return BigInt(value as number)
-  const whole = BigInt(matching(value, /^[-+]?\d{1,19}(\.0+)?$/, "an integer of 64 bits").replace(/\.0+$/, ""))
-  return BigInt.asIntN(64, whole) === whole ? whole : mismatch(value, "an integer of 64 bits")
+  const [mantissa = "", exponent = 0] = matching(value, WHOLE_OR_FLOAT, "an integer of 64 bits").split(/e/i)
+  const [digits = "", fraction = ""] = mantissa.split(".")
+  const shift = Number(exponent) - fraction.length
+  const scaled = BigInt(digits + fraction) * 10n ** BigInt(Math.max(shift, 0))
+  const unit = 10n ** BigInt(Math.max(-shift, 0))
+  const whole = scaled / unit
+  return scaled % unit === 0n && BigInt.asIntN(64, whole) === whole ? whole : mismatch(value, "an integer of 64 bits")
 }
 
 function toInteger(value: unknown): number {

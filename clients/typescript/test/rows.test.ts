@@ -26,6 +26,8 @@ test("numbers keep their digits, and text that looks like them stays text", () =
     [hf.decimal, "0.10000000000000000010", "0.10000000000000000010"],
     [hf.int64, '"-9007199254740993"', -(2n ** 53n) - 1n],
     [hf.integer, "7.0", 7],
+    [hf.integer, "1.25E7", 12500000],
+    [hf.int64, "-1e+16", -(10n ** 16n)],
     [hf.string, '"\\\\\\" 1.50, 9007199254740993}"', '\\" 1.50, 9007199254740993}'],
     [hf.anyJson, '[9007199254740991, 9007199254740992, 1e21, "1.5", 1.5]', [2 ** 53 - 1, 2n ** 53n, 1e21, "1.5", 1.5]],
     [hf.timestamp, '"1970-01-01T01:00:00.001999+01:00"', new Date(1)],
@@ -35,7 +37,7 @@ test("numbers keep their digits, and text that looks like them stays text", () =
 
 test("a value that does not fit is refused with its field", () => {
   const cases: [hf.Codec<unknown>, ...string[]][] = [
-    [hf.integer, "9007199254740993", "1.5", '""', "true", "null"],
+    [hf.integer, "9007199254740993", "1.5", "15e-1", '""', "true", "null"],
     [hf.int64, "9223372036854775808", '"0x10"'],
     [hf.float64, '""', '"much"'],
     [hf.decimal, '"1,5"'],

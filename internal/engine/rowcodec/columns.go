@@ -58,21 +58,29 @@ func allFieldsOf(t reflect.Type) (fields []field) {
 }
 
 // Columns returns the columns of a struct, or of a pointer to one, in the notation of Flink SQL. It returns "" for other types.
-func Columns(t reflect.Type) string {
+func Columns(t reflect.Type) string { return notation{duration: "BIGINT"}.of(t) }
+
+// RowType is Columns for the row_type of a source. A time.Duration is no number there, because a file may count in another unit.
+func RowType(t reflect.Type) string { return notation{duration: "JSON"}.of(t) }
+
+// notation has the type of the column for a time.Duration.
+type notation struct{ duration string }
+
+func (n notation) of(t reflect.Type) string {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	if t.Kind() != reflect.Struct || decodesItself(t) {
 		return ""
 	}
-	return columns(t, nil)
+	return n.columns(t, nil)
 }
 
 // columns is Columns for a struct inside the given types.
-func columns(t reflect.Type, within []reflect.Type) string {
+func (n notation) columns(t reflect.Type, within []reflect.Type) string {
 	var all []string
 	for _, f := range fieldsOf(t) {
-		typ := sqlType(f.Type, append(within, t))
+		typ := n.sqlType(f.Type, append(within, t))
 		if f.quoted {
 			typ = "STRING"
 		}
@@ -98,20 +106,22 @@ var scalarTypes = map[reflect.Kind]string{
 	reflect.Uint8: "SMALLINT", reflect.Uint16: "INT", reflect.Uint32: "BIGINT", reflect.Uint64: "BIGINT", reflect.Uint: "BIGINT",
 }
 
-func sqlType(t reflect.Type, within []reflect.Type) string {
+func (n notation) sqlType(t reflect.Type, within []reflect.Type) string {
 	switch kind, inner := t.Kind(), append(within, t); {
 	case slices.Contains(within, t) || kind == reflect.Interface:
 		return "JSON"
 	case kind == reflect.Pointer:
-		return sqlType(t.Elem(), inner)
+		return n.sqlType(t.Elem(), inner)
 	case isSQLNull(t):
-		return sqlType(t.Field(0).Type, inner)
+		return n.sqlType(t.Field(0).Type, inner)
 	case t == reflect.TypeFor[time.Time]():
 		return "TIMESTAMP_LTZ"
+	case t == reflect.TypeFor[time.Duration]():
+		return n.duration
 	case t == reflect.TypeFor[json.Number]():
 		return "DECIMAL"
 	case t.Implements(reflect.TypeFor[wrapper]()):
-		return sqlType(reflect.Zero(t).Interface().(wrapper).ValueType(), inner)
+		return n.sqlType(reflect.Zero(t).Interface().(wrapper).ValueType(), inner)
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
 		return "STRING"
 	case decodesItself(t):
@@ -119,11 +129,11 @@ func sqlType(t reflect.Type, within []reflect.Type) string {
 	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return "BYTES"
 	case kind == reflect.Slice || kind == reflect.Array:
-		return "ARRAY<" + sqlType(t.Elem(), inner) + ">"
+		return "ARRAY<" + n.sqlType(t.Elem(), inner) + ">"
 	case kind == reflect.Map:
-		return "MAP<STRING, " + sqlType(t.Elem(), inner) + ">"
+		return "MAP<STRING, " + n.sqlType(t.Elem(), inner) + ">"
 	case kind == reflect.Struct && len(fieldsOf(t)) > 0:
-		return "ROW<" + columns(t, within) + ">"
+		return "ROW<" + n.columns(t, within) + ">"
 	}
 	return cmp.Or(scalarTypes[t.Kind()], "JSON")
 }

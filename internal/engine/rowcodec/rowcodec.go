@@ -61,7 +61,7 @@ func decode(raw []byte, v reflect.Value) error {
 		f, err := strconv.ParseFloat(text, v.Type().Bits())
 		v.SetFloat(f)
 		return err
-	case (v.CanInt() || v.CanUint()) && json.Unmarshal(raw, &text) == nil && text != "null" && json.Unmarshal([]byte(text), v.Addr().Interface()) == nil:
+	case (v.CanInt() || v.CanUint()) && decodeInteger(raw, v):
 		return nil
 	case kind == reflect.Slice && json.Unmarshal(raw, &elements) == nil:
 		v.Set(reflect.MakeSlice(v.Type(), len(elements), len(elements)))

@@ -16,6 +16,7 @@ import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
+import java.time.Duration;
 import java.util.*;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -42,6 +43,14 @@ public final class Rows {
                 }
             }
             return false;
+        }
+    }
+
+    /** Reads Protobuf's "90.5s" as a Duration. */
+    private static final class Seconds extends DeserializationProblemHandler {
+        @Override
+        public Object handleWeirdStringValue(DeserializationContext context, Class<?> type, String text, String failure) {
+            return type == Duration.class && text.matches("-?\\d{1,12}(\\.\\d{1,9})?s") ? Duration.parse("PT" + text) : NOT_HANDLED;
         }
     }
 
@@ -72,11 +81,13 @@ public final class Rows {
             .withConfigOverride(Optional.class, o -> o.setIncludeAsProperty(
                     JsonInclude.Value.construct(JsonInclude.Include.NON_NULL, JsonInclude.Include.ALWAYS)))
             .addModules(new JavaTimeModule(), new Jdk8Module().configureReadAbsentAsNull(true), RowTimes.MODULE, RowBytes.MODULE)
+            .addModule(RowIntegers.MODULE)
             .addModule(new SimpleModule()
                     .addSerializer(BigDecimal.class, asText(d -> Math.abs(d.scale()) > DECIMAL_DIGITS ? d.toString() : d.toPlainString()))
                     .addDeserializer(byte.class, new SignedBytes(byte.class, (byte) 0))
                     .addDeserializer(Byte.class, new SignedBytes(Byte.class, null)))
             .addHandler(new OtherSpellings())
+            .addHandler(new Seconds())
             .build();
 
     private Rows() {}

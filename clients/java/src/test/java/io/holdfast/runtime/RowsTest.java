@@ -65,6 +65,22 @@ class RowsTest {
     }
 
     @Test
+    void durationsOfParquetAndProtobuf() throws Exception {
+        Duration[] want = {Duration.ofMillis(-90_500), Duration.ofMillis(-500)};
+        assertArrayEquals(want, Rows.<Duration[]>of(Duration[].class).decode(bytes("['-PT1M30.5S','-0.500s']")));
+    }
+
+    record Counts(int a, Long b, byte c, List<Integer> d) {}
+
+    @Test
+    void wholeFloatsFitIntegers() throws Exception {
+        assertEquals("{'a':4,'b':10000000000000000,'c':0,'d':[-2]}", again(Counts.class, "{'a':4.0,'b':1e+16,'c':0.0,'d':[-2.00]}"));
+        refuses(Counts.class, "{'a':4.5,'c':0}", "the column a");
+        refuses(Counts.class, "{'a':1e10,'c':0}", "the column a");
+        refuses(Counts.class, "{'a':1,'c':200.0}", "the column c");
+    }
+
+    @Test
     void goldenRowsComeBack() throws Exception {
         ObjectMapper plain = new ObjectMapper();
         for (JsonNode row : GoldenRow.all()) {
