@@ -17,13 +17,21 @@ type Binder struct {
 	follower  []int    // at i+1, the column that last came after column i; at 0, the column that came first
 	values    []Value
 
-	// With FoldNames, index also remembers other names: as noColumn, or as respelled minus the index of their column.
-	folded     map[string]int
+	// Alias may be set before the first row. It returns the column for a field whose name is that of no column: an index, NoColumn or Omitted.
+	Alias func(name string) int
+
+	// With Alias, index also remembers other names: as NoColumn, as Omitted, or as respelled minus the index of their column.
 	candidates []candidate
 }
 
+// Results of an Alias. The field of an Omitted column is left out, and does not count as dropped.
 const (
-	noColumn, respelled = -1, -2
+	NoColumn = -1
+	Omitted  = -2
+)
+
+const (
+	respelled = -3
 	// maxRemembered bounds the other names in an index, and maxRememberedBytes each of them.
 	maxRemembered, maxRememberedBytes = 1024, 128
 )
@@ -41,6 +49,9 @@ func (c *Converter) NewBinder(names []string) *Binder {
 	for i, name := range names {
 		b.index[name] = i
 		b.labels = append(b.labels, Label(name))
+	}
+	if c.FoldNames {
+		b.Alias = byFold(names)
 	}
 	return b
 }
@@ -62,14 +73,14 @@ func (b *Binder) Bind(row []byte) ([]Value, error) {
 			s.next += len(b.labels[i])
 		} else if s.name() {
 			if i, known = b.index[string(s.Name)]; !known {
-				i = b.fold(s.Name)
+				i = b.alias(s.Name)
 			}
 		}
 		switch {
-		case s.Err != nil || !s.value():
+		case s.Err != nil || !s.value() || i == Omitted:
 		case i <= respelled:
 			b.candidates = append(b.candidates, candidate{respelled - i, s.Value})
-		case i == noColumn:
+		case i == NoColumn:
 			if unknowns++; unknowns == 1 {
 				unknown = s.Name
 			}
@@ -93,20 +104,28 @@ func (b *Binder) Bind(row []byte) ([]Value, error) {
 	return b.values, nil
 }
 
-// fold returns the entry of index for a name that is not there yet.
-func (b *Binder) fold(name []byte) int {
-	if !b.converter.FoldNames {
-		return noColumn
+// byFold returns an Alias that compares names by Fold.
+func byFold(names []string) func(string) int {
+	folded := map[string]int{}
+	for i, name := range slices.Backward(names) {
+		folded[Fold(name)] = i
 	}
-	if b.folded == nil {
-		b.folded = map[string]int{}
-		for i, name := range slices.Backward(b.names) {
-			b.folded[Fold(name)] = i
+	return func(name string) int {
+		if i, ok := folded[Fold(name)]; ok {
+			return i
 		}
+		return NoColumn
 	}
-	entry := noColumn
-	if i, ok := b.folded[Fold(string(name))]; ok {
-		entry = respelled - i
+}
+
+// alias returns the entry of index for a name that is not there yet.
+func (b *Binder) alias(name []byte) int {
+	if b.Alias == nil {
+		return NoColumn
+	}
+	entry := b.Alias(string(name))
+	if entry >= 0 {
+		entry = respelled - entry
 	}
 	if len(b.index) < len(b.names)+maxRemembered && len(name) <= maxRememberedBytes {
 		b.index[string(name)] = entry
@@ -118,7 +137,7 @@ func (b *Binder) takeCandidates() error {
 	if len(b.candidates) == 0 {
 		return nil
 	}
-	for _, c := range slices.DeleteFunc(b.candidates, func(c candidate) bool { return b.values[c.column] != nil }) {
+	for _, c := range slices.DeleteFunc(b.candidates, func(c candidate) bool { return b.values[c.column] != nil && b.converter.IgnoreUnknown }) {
 		if b.values[c.column] != nil {
 			return InColumn(b.names[c.column], errDuplicate)
 		}

@@ -3,7 +3,6 @@ package postgres
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"regexp"
 	"slices"
 
@@ -28,6 +27,8 @@ type change struct {
 // changeMark is the key of a row that a client has taken out of a change (rule S25).
 const changeMark = `"change"`
 
+var errNullKey = rows.Reject("the column belongs to the sink's key, so it needs a value, but it is null or absent")
+
 // decoder converts records into changes, which stay valid until reset.
 type decoder struct {
 	*table
@@ -42,6 +43,7 @@ type decoder struct {
 
 func newDecoder(t *table, conv *rows.Converter, s Settings) *decoder {
 	d := &decoder{table: t, changelog: s.Changelog, converter: conv, binder: conv.NewBinder(t.names())}
+	d.binder.Alias = t.find
 	for _, c := range t.columns {
 		d.plain = append(d.plain, c.encoder(conv, dialect{s.ParseJSON, false}))
 		d.ofChanges = append(d.ofChanges, c.encoder(conv, dialect{s.ParseJSON, true}))
@@ -83,7 +85,7 @@ func (d *decoder) decode(r record) (change, error) {
 	for _, i := range d.key {
 		// In a change, null may also stand for a value that the database has not logged.
 		if values[i].IsNull() && (values[i] == nil || !d.nullKeys || ofChange) {
-			return change{}, rows.InColumn(d.columns[i].name, rows.ErrNull)
+			return change{}, rows.InColumn(d.columns[i].name, errNullKey)
 		}
 	}
 	for i, v := range values {
@@ -122,11 +124,7 @@ func (d *decoder) valuesOf(r publish.Row) (values []rows.Value, deletes bool, er
 			return nil, false, rows.Reject("expected a change whose op is c, u, d or r")
 		}
 	}
-	if values, err = d.binder.Bind(row); err != nil {
-		if m, ok := errors.AsType[*rows.Mismatch](err); ok && slices.Contains(d.generated, m.Column) {
-			err = &rows.Mismatch{Column: m.Column, Reason: "the column is generated; leave the field out, or set unknown-fields to ignore"}
-		}
-	}
+	values, err = d.binder.Bind(row)
 	return values, false, err
 }
 
@@ -136,7 +134,7 @@ func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
 	for _, i := range d.key {
 		for _, row := range candidates {
 			if values[i].IsNull() {
-				values[i], _ = rows.Field(row, d.columns[i].name) // a missing key is rejected later
+				values[i] = d.field(row, i) // a missing key is rejected later
 			}
 		}
 	}
@@ -149,7 +147,7 @@ var filler = regexp.MustCompile(`^(null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-0
 // checkSent rejects a delete that has only fillers besides the change's own key, if the sink's key needs one of them.
 func (d *decoder) checkSent(key, before rows.Value) error {
 	inKey := func(name string) bool { v, _ := rows.Field(key, name); return !v.IsNull() } // a missing key is rejected later
-	if key.IsNull() || before.IsNull() || !slices.ContainsFunc(d.key, func(i int) bool { return !inKey(d.columns[i].name) }) {
+	if key.IsNull() || before.IsNull() || !slices.ContainsFunc(d.key, func(i int) bool { return d.field(key, i).IsNull() }) {
 		return nil
 	}
 	for s := rows.Fields(before); s.Next(); {

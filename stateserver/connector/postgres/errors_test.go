@@ -71,8 +71,8 @@ func (d database) timeouts(t *testing.T) {
 }
 
 func (d database) misfits(t *testing.T) {
-	d.Query(t, "CREATE TABLE computed (n int, twice int GENERATED ALWAYS AS (2 * n) STORED); CREATE VIEW shown AS TABLE computed")
-	for table, want := range map[string]string{"computed": "the column is generated", "shown": "is a view"} {
+	d.Query(t, "CREATE TABLE computed (n int, twice int GENERATED ALWAYS AS (2 * n) STORED); CREATE VIEW shown AS SELECT DISTINCT * FROM computed")
+	for table, want := range map[string]string{"shown": "is a view"} {
 		sink := d.sink(table)
 		sink.Publish(t)
 		sink.Complete(t, publishtest.Rows(`{"n":1,"twice":2}`))

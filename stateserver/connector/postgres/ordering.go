@@ -32,12 +32,15 @@ SELECT EXISTS (TABLE triggers), EXISTS (SELECT FROM triggers WHERE tgtype & 7 = 
 		WHERE attrelid = $1 AND (attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE '%nextval(%'))`
 
 // findOrdering returns what the triggers, foreign keys and sequences of a table require.
-func findOrdering(ctx context.Context, db *connection, c config, oid string) (ordering, error) {
+func findOrdering(ctx context.Context, db *connection, c config, t *table) (ordering, error) {
 	if !c.KeepOrder {
 		return anyOrder, nil
 	}
-	key, _ := json.Marshal(append([]string{}, c.Key...)) // strings always have JSON
-	r := db.query(ctx, effectsQuery, oid, string(key))
+	if t.view { // the tables below it are unknown
+		return oneByOne, nil
+	}
+	key, _ := json.Marshal(t.keyNames()) // strings always have JSON
+	r := db.query(ctx, effectsQuery, t.oid, string(key))
 	if r.Err != nil {
 		return anyOrder, r.Err
 	}

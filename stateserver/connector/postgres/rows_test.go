@@ -17,6 +17,7 @@ func TestRows(t *testing.T) {
 	d := start(t)
 	for name, run := range map[string]func(*testing.T){
 		"Golden": d.golden, "Types": d.types, "Dialects": d.dialects, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
+		"NamesAsInSQL": d.namesAsInSQL, "DeferrableKey": d.deferrableKey, "Views": d.views, "Composites": d.composites,
 		"NullKeys": d.nullKeys, "Partitions": d.partitions,
 		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding, "FoldingBeyondMemory": d.foldingBeyondMemory,
 	} {
@@ -80,11 +81,61 @@ func (d database) names(t *testing.T) {
 	}
 }
 
+func (d database) namesAsInSQL(t *testing.T) {
+	long := strings.Repeat("ä", 40)
+	d.Query(t, fmt.Sprintf(`CREATE TABLE Long%s (Key%[1]s int PRIMARY KEY, "Quoted%[1]s" int, userId int, "order" int, "Order" int)`, long))
+	sink := d.sink("Long"+long, "key", "Key"+long)
+	sink.Publish(t)
+	named := strings.NewReplacer("K", "Key"+long, "Q", "Quoted"+long).Replace
+	sink.Write(t, named(`{"K":1,"Q":2,"userId":3,"order":4,"Order":5}`), named(`{"K":2}`))
+	sink.Write(t, named(`-{"K":2}`), named(`{"K":1,"Q":6}`))
+	d.expect(t, "TABLE Long"+long, "1|6|3|4|5")
+	sink.Complete(t, publishtest.Rows(named(`{"K":1,"userid":1,"userId":2}`)))
+	sink.AwaitProblem(t, "column userid: a field occurs twice")
+}
+
+func (d database) deferrableKey(t *testing.T) {
+	for _, when := range []string{"IMMEDIATE", "DEFERRED"} {
+		d.Query(t, fmt.Sprintf("CREATE TABLE key_%s (id int PRIMARY KEY DEFERRABLE INITIALLY %[1]s, v text)", when))
+		sink := d.sink("key_"+when, "key", "id")
+		sink.Publish(t)
+		sink.Write(t, `{"id":1,"v":"old"}`, `{"id":2,"v":"kept"}`, `{"id":3}`)
+		sink.Write(t, `{"id":1,"v":"new"}`, `{"id":2}`, `-{"id":3}`, `{"id":4,"v":"a"}`, `{"id":4,"v":"b"}`)
+		d.expect(t, "TABLE key_"+when+" ORDER BY id", "1|new", "2|kept", "4|b")
+	}
+}
+
+func (d database) composites(t *testing.T) {
+	d.Query(t, "CREATE TYPE spot AS (x int, y int); CREATE TYPE place AS (name text, tags text[], spot spot, open int4range); CREATE DOMAIN home AS place")
+	all := []string{
+		`{"id":1,"a":{"name":"\"a\", \\(b)","tags":["x y",null],"spot":{"y":2},"open":"[1,5)"},"b":[{"name":""},null,{}]}`, `{"id":2,"a":"(x,,,)"}`,
+	}
+	d.bothWays(t, "a home, b place[]", func(sink publishtest.Connected, table string) {
+		sink.Write(t, all...)
+		d.expect(t, "TABLE "+table+" ORDER BY id", d.Query(t, fmt.Sprintf("SELECT * FROM json_populate_recordset(NULL::%s, '[%s]')", table, strings.Join(all, ",")))...)
+	})
+}
+
+func (d database) views(t *testing.T) {
+	d.Query(t, `CREATE TABLE below (id int PRIMARY KEY, n int DEFAULT 7); CREATE VIEW simple AS TABLE below;
+		CREATE VIEW routed AS SELECT DISTINCT * FROM below;
+		CREATE FUNCTION route() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN INSERT INTO below VALUES (new.id, -new.n); RETURN new; END$$;
+		CREATE TRIGGER route INSTEAD OF INSERT ON routed FOR EACH ROW EXECUTE FUNCTION route()`)
+	for _, c := range [][]string{
+		{"simple", "", `{"id":1}`, `{"id":2,"n":2}`, `{"id":3}`}, {"simple", "id", `{"id":2,"n":20}`, `-{"id":3}`, `{"id":4}`}, {"routed", "", `{"id":5,"n":5}`},
+	} {
+		sink := d.sink(c[0], "key", c[1])
+		sink.Publish(t)
+		sink.Write(t, c[2:]...)
+	}
+	d.expect(t, "TABLE below ORDER BY id", "1|7", "2|20", "4|7", "5|-5")
+}
+
 func (d database) defaults(t *testing.T) {
 	d.bothWays(t, "n int DEFAULT 7, twice int GENERATED ALWAYS AS (2 * n) STORED", func(sink publishtest.Connected, table string) {
 		sink.Write(t, `{"id":1}`, `{"id":2,"n":null}`)
 		d.Query(t, fmt.Sprintf("ALTER TABLE %s ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY p ON %[1]s USING (true)", table))
-		sink.Write(t, `{"id":3,"n":"4"}`)
+		sink.Write(t, `{"id":3,"n":"4","twice":0}`)
 		d.expect(t, "TABLE "+table+" ORDER BY id", "1|7|14", "2|NULL|NULL", "3|4|8")
 	})
 }
@@ -115,7 +166,7 @@ func (d database) nullKeys(t *testing.T) {
 		sink := d.sink(c[0], append(c[2:], "key", "a,b")...)
 		sink.Complete(t, publishtest.Rows(c[1]))
 		sink.Publish(t)
-		sink.AwaitProblem(t, "column a")
+		sink.AwaitProblem(t, "column a: the column belongs to the sink's key")
 	}
 }
 

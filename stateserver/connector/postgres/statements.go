@@ -71,7 +71,7 @@ func (w *writer) eachGroup(ctx context.Context, all [][]cell, write func(context
 }
 
 func (w *writer) insert(ctx context.Context, g *group) error {
-	if len(g.columns) == 0 || w.rowSecurity || w.pipelines(g) {
+	if len(g.columns) == 0 || w.rowSecurity || w.view || w.pipelines(g) {
 		_, err := w.send(ctx, g, w.insertInto(g))
 		return err
 	}
@@ -131,7 +131,7 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 	if len(others) > 0 {
 		action = "UPDATE SET " + w.list(others, "%s = excluded.%[1]s", ", ")
 	}
-	if len(g.columns) < len(w.columns) { // constraints on the absent columns are checked before a conflict is found
+	if w.noArbiter || len(g.columns) < len(w.columns) { // constraints on the absent columns are checked before a conflict is found
 		if len(others) > 0 {
 			n, err := w.send(ctx, g, fmt.Sprintf("UPDATE %s stored SET %s FROM given WHERE %s", w.name, w.list(others, "%s = given.%[1]s", ", "), w.sameKey(g)))
 			if err != nil || n == int64(len(g.rows)) {
@@ -144,7 +144,10 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 		}
 		insert += fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s stored WHERE %s%s)", w.name, w.sameKey(g), fence)
 	}
-	_, err := w.send(ctx, g, fmt.Sprintf("%s ON CONFLICT (%s) DO %s", insert, w.list(w.key, "%s", ", "), action))
+	if !w.noArbiter {
+		insert += fmt.Sprintf(" ON CONFLICT (%s) DO %s", w.list(w.key, "%s", ", "), action)
+	}
+	_, err := w.send(ctx, g, insert)
 	return err
 }
 

@@ -19,6 +19,9 @@ type table struct {
 	key     []int // indexes of columns
 	// nullKeys is set if the key's index is NULLS NOT DISTINCT, so that null is a value of the key like any other.
 	nullKeys bool
+	// noArbiter is set if ON CONFLICT cannot be used with the key, because its constraint is deferrable or the table is a view.
+	noArbiter bool
+	view      bool
 	// generated has the names of the columns that the database computes.
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
@@ -38,12 +41,18 @@ type column struct {
 	nullIfAbsent bool
 	// fixed is set for an identity column that no update may set.
 	fixed bool
+	// composite has the attributes of a composite type, and is nil for other types.
+	composite *table
 }
 
 const tableQuery = `SELECT c.oid, format('%I.%I', n.nspname, c.relname), row_security_active(c.oid),
 	has_any_column_privilege(c.oid, 'INSERT'), has_any_column_privilege(c.oid, 'UPDATE') AND has_any_column_privilege(c.oid, 'SELECT'),
-	c.relkind IN ('r', 'p')
-FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = coalesce(to_regclass($1), to_regclass($2))`
+	c.relkind IN ('r', 'p'), CASE c.relkind WHEN 'v' THEN pg_relation_is_updatable(c.oid, true) ELSE 0 END
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid =
+	coalesce(to_regclass($1), to_regclass($2), to_regclass($3))`
+
+// The bits of pg_relation_is_updatable.
+const canUpdate, canInsert, canDelete = 4, 8, 16
 
 // columnsQuery follows each column's type through domains and arrays.
 const columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_type, has_default) AS (
@@ -56,30 +65,33 @@ const columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_
 SELECT DISTINCT ON (number) attname, type, modifier, array_type IS NOT NULL, format_type(coalesce(array_type, type), -1),
 	(SELECT format(' COLLATE %s', oid::regcollation) FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
 	NOT has_default AND has_column_privilege(attrelid, attnum, 'INSERT'), (SELECT typname FROM pg_type WHERE oid = type),
-	attidentity = 'a', attgenerated <> ''
+	attidentity = 'a', attgenerated <> '', (SELECT typrelid FROM pg_type WHERE oid = type)
 FROM walk JOIN pg_attribute ON attrelid = $1 AND attnum = number ORDER BY number, depth DESC`
 
 // uniqueIndexesQuery reads indnullsnotdistinct through JSON, because servers before 15 lack that column.
-const uniqueIndexesQuery = `SELECT json_agg(attname), bool_or((to_json(i) ->> 'indnullsnotdistinct')::bool)
+const uniqueIndexesQuery = `SELECT json_agg(attname), bool_or((to_json(i) ->> 'indnullsnotdistinct')::bool), bool_and(indimmediate)
 FROM pg_index i JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
-WHERE indrelid = $1 AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL GROUP BY indexrelid`
+WHERE indrelid = $1 AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL GROUP BY indexrelid`
 
 func isTrue(value []byte) bool { return string(value) == "t" }
 
-// describe reads the table's schema, and checks that the sink can write to it. The name is taken literally, or else as schema.table.
+// describe reads the table's schema, and checks that the sink can write to it. The name is taken literally, or else as schema.table,
+// or else in lower case.
 func describe(ctx context.Context, db *connection, c config) (*table, error) {
 	literal, qualified := c.tableNames()
-	r := db.query(ctx, tableQuery, literal, qualified)
+	r := db.query(ctx, tableQuery, literal, qualified, unquoted(qualified))
 	if r.Err != nil {
 		return nil, r.Err
 	}
 	if len(r.Rows) == 0 {
-		return nil, publish.Misfit(c.table, "%s has no table %q; create it, or correct the name, which is case-sensitive", c.place(), c.table)
+		return nil, publish.Misfit(c.table, "%s has no table %q; create it, or correct the name", c.place(), c.table)
 	}
 	row := r.Rows[0]
 	t := &table{oid: string(row[0]), name: string(row[1]), rowSecurity: isTrue(row[2])}
-	if !isTrue(row[5]) {
-		return nil, publish.Misfit(c.table, "%s is a view, a foreign table or another relation that the sink cannot write to; name an ordinary or partitioned table", t.name)
+	allowed, _ := strconv.Atoi(string(row[6])) // the server sends a number
+	if t.view = allowed&canInsert != 0 && (len(c.Key) == 0 || allowed&canUpdate != 0 && allowed&canDelete != 0); !t.view && !isTrue(row[5]) {
+		return nil, publish.Misfit(c.table, "%s is a view that is not updatable, a foreign table or another relation that the sink cannot write to; "+
+			"name an ordinary or partitioned table", t.name)
 	}
 	if privileges := "INSERT"; !isTrue(row[3]) || len(c.Key) > 0 && !isTrue(row[4]) {
 		if len(c.Key) > 0 {
@@ -87,45 +99,60 @@ func describe(ctx context.Context, db *connection, c config) (*table, error) {
 		}
 		return nil, publish.Problemf("the user %q may not write to the table; have its owner run: GRANT %s ON %s TO %s;", c.user, privileges, t.name, quote(c.user))
 	}
-	r = db.query(ctx, columnsQuery, t.oid)
+	if err := t.readColumns(ctx, db); err != nil || len(c.Key) == 0 {
+		return t, err
+	}
+	return t, t.findKey(ctx, db, c)
+}
+
+// readColumns reads the columns of a table, or the attributes of a composite type.
+func (t *table) readColumns(ctx context.Context, db *connection) error {
+	r := db.query(ctx, columnsQuery, t.oid)
 	for _, row := range r.Rows {
 		if isTrue(row[9]) {
 			t.generated = append(t.generated, string(row[0]))
 			continue
 		}
-		col := column{name: string(row[0]), array: isTrue(row[3]), cast: string(row[4]), collation: string(row[5]), nullIfAbsent: isTrue(row[6])}
-		col.typeName, col.fixed = string(row[7]), isTrue(row[8])
+		col := column{name: string(row[0]), array: isTrue(row[3]), cast: string(row[4]), collation: string(row[5])}
+		col.nullIfAbsent, col.typeName, col.fixed = isTrue(row[6]) && !t.view, string(row[7]), isTrue(row[8])
 		col.oid, _ = strconv.Atoi(string(row[1])) // the server sends numbers
 		col.modifier, _ = strconv.Atoi(string(row[2]))
+		if relation := string(row[10]); relation != "0" {
+			col.composite = &table{oid: relation}
+			if err := col.composite.readColumns(ctx, db); err != nil {
+				return err
+			}
+		}
 		t.columns = append(t.columns, col)
 	}
-	if r.Err != nil || len(c.Key) == 0 {
-		return t, r.Err
-	}
-	return t, t.findKey(ctx, db, c)
+	return r.Err
 }
 
-// findKey sets the key's columns, which must be exactly those of a unique index.
+// findKey sets the key's columns, which must be exactly those of a unique index. A view has no index to check.
 func (t *table) findKey(ctx context.Context, db *connection, c config) error {
 	for _, name := range c.Key {
-		i := slices.Index(t.names(), name)
+		i := t.find(name)
 		if i < 0 {
 			return publish.Misfit(c.table, "the table %s has no column %q for the sink's key; it has %q", t.name, name, t.names())
 		}
 		t.key = append(t.key, i)
 	}
+	if t.noArbiter = t.view; t.view {
+		return nil
+	}
 	r := db.query(ctx, uniqueIndexesQuery, t.oid)
 	found := false
 	for _, row := range r.Rows {
 		var names []string
-		if json.Unmarshal(row[0], &names) == nil && slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(c.Key))) {
-			found, t.nullKeys = true, t.nullKeys || isTrue(row[1])
+		if json.Unmarshal(row[0], &names) == nil && slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(t.keyNames()))) {
+			found, t.nullKeys, t.noArbiter = true, t.nullKeys || isTrue(row[1]), t.noArbiter || !isTrue(row[2])
 		}
 	}
 	if r.Err != nil || found {
 		return r.Err
 	}
-	return publish.Misfit(c.table, "the sink's key needs a unique index; run: CREATE UNIQUE INDEX ON %s (%s);", t.name, t.list(t.key, "%s", ", "))
+	return publish.Misfit(c.table, "the sink's key needs a unique index on exactly its columns, without WHERE or expressions; "+
+		"run: CREATE UNIQUE INDEX ON %s (%s);", t.name, t.list(t.key, "%s", ", "))
 }
 
 func (t *table) names() (names []string) {

@@ -48,7 +48,6 @@ func (c column) encoder(conv *rows.Converter, d dialect) encoder {
 }
 
 func (c column) scalarEncoder(conv *rows.Converter, d dialect) encoder {
-	const nameBytes = 63
 	if kind, ok := kinds[c.oid]; ok {
 		return parsingEncoder(conv, typeOf(kind, c.modifier))
 	}
@@ -70,6 +69,9 @@ func (c column) scalarEncoder(conv *rows.Converter, d dialect) encoder {
 		return bitEncoder(text)
 	case pgtype.PointOID, pgtype.LineOID, pgtype.CircleOID, pgtype.LsegOID, pgtype.BoxOID, pgtype.PathOID, pgtype.PolygonOID:
 		return shapeEncoder(c.oid, text)
+	}
+	if c.composite != nil && c.composite.generated == nil {
+		return c.composite.encoder(conv, d, text)
 	}
 	if c.typeName == "hstore" {
 		return hstoreEncoder(conv, text)
@@ -176,7 +178,33 @@ func hstoreEncoder(conv *rows.Converter, text encoder) encoder {
 	}
 }
 
-// quotedEncoder writes a member of an array or hstore. It also takes null.
+// encoder returns the encoder of a composite type, which also takes an object. An absent attribute is null.
+func (t *table) encoder(conv *rows.Converter, d dialect, text encoder) encoder {
+	binder := conv.NewBinder(t.names())
+	binder.Alias = t.find
+	var attributes []encoder
+	for _, c := range t.columns {
+		attributes = append(attributes, quotedEncoder(c.encoder(conv, d)))
+	}
+	return func(dst []byte, v rows.Value) ([]byte, error) {
+		if v[0] != '{' {
+			return text(dst, v)
+		}
+		values, err := binder.Bind(v)
+		dst = append(dst, '(')
+		for i, value := range values {
+			if !value.IsNull() {
+				if dst, err = attributes[i](dst, value); err != nil {
+					return dst, rows.InColumn(t.columns[i].name, err)
+				}
+			}
+			dst = append(dst, ',')
+		}
+		return rows.Close(dst, ')'), err
+	}
+}
+
+// quotedEncoder writes a member of an array, an hstore or a composite type. It also takes null.
 func quotedEncoder(member encoder) encoder {
 	var text []byte
 	return func(dst []byte, v rows.Value) (_ []byte, err error) {

@@ -54,7 +54,7 @@ func write(ctx context.Context, to *target, out *publish.Output, l *ledger) erro
 		return err
 	}
 	w := &writer{decoder: newDecoder(t, to.Converter(), to.Settings), to: to, out: out, ledger: l, backlogs: to.Backlogs()}
-	if w.ordering, err = findOrdering(ctx, to.db, to.config, t.oid); err != nil {
+	if w.ordering, err = findOrdering(ctx, to.db, to.config, t); err != nil {
 		return err
 	}
 	err = w.writeChecked(ctx)

@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// nameBytes is the length to which the server cuts names.
+const nameBytes = 63
+
+func truncated(name string) string { return strings.ToValidUTF8(name[:min(len(name), nameBytes)], "") }
+
+// unquoted returns what the server makes of a name without quotes. It changes the case of ASCII letters only.
+func unquoted(name string) string {
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r - 'A' + 'a'
+		}
+		return r
+	}, name)
+}
+
+// find returns the column that a name stands for in SQL, with quotes or else without: an index, rows.Omitted if the column is generated,
+// or rows.NoColumn.
+func (t *table) find(name string) int {
+	for _, name := range []string{truncated(name), unquoted(truncated(name))} {
+		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == name }); i >= 0 {
+			return i
+		}
+		if slices.Contains(t.generated, name) {
+			return rows.Omitted
+		}
+	}
+	return rows.NoColumn
+}
+
+// field returns the value that a row has for a column, or nil. An invalid row is rejected elsewhere.
+func (t *table) field(row []byte, column int) rows.Value {
+	if v, _ := rows.Field(row, t.columns[column].name); v != nil || len(row) == 0 {
+		return v
+	}
+	for s := rows.Fields(row); s.Next(); {
+		if t.find(string(s.Name)) == column {
+			return s.Value
+		}
+	}
+	return nil
+}
+
+func (t *table) keyNames() []string {
+	names := make([]string, len(t.key))
+	for n, i := range t.key {
+		names[n] = t.columns[i].name
+	}
+	return names
+}
