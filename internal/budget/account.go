@@ -10,7 +10,7 @@ type Account struct {
 	// kept: the memory stays in use when the job is suspended.
 	kept bool
 
-	needed, cached atomic.Int64
+	needed, cached, buffered atomic.Int64
 	// room is the last answer of Room, 0 for an account that is no cache.
 	room   int64
 	closed bool

@@ -1,11 +1,12 @@
 // Package budget shares the memory of a node among its jobs, so that no job can make the node run out of it.
 //
-// Whatever holds memory for a job opens an [Account] and keeps it up to date. There are three kinds of memory:
+// Whatever holds memory for a job opens an [Account] and keeps it up to date. There are four kinds of memory:
 //
 //   - What a job needs, such as its state. When all of it together exceeds the budget, the job that holds most must stop: its accounts
 //     return an [Excess], and [Budget.Excesses] tells the node to suspend it.
 //   - Caches, which shrink to [Account.Room].
 //   - Requests, which wait until they fit into [Budget.ForRequests].
+//   - The memory of readers and publishers, which shrinks or waits: see [Buffer].
 //
 // A nil Budget and a nil Account have no limit. docs/limits.md describes the budget for users.
 package budget
@@ -30,6 +31,9 @@ const (
 	Exchange      Use = "records between subtasks"
 	BackendCache  Use = "backend caches"
 	Requests      Use = "requests"
+	Readers       Use = "readers"
+	Publishers    Use = "publishers"
+	LargeRecords  Use = "large records"
 )
 
 // WarnPercent is the share of a budget or quota from which users are warned.
@@ -42,8 +46,9 @@ type Budget struct {
 	// needed counts what the accounts cannot give back, cached what they can, and taken what requests hold.
 	needed, cached, taken atomic.Int64
 	// caches is the number of open accounts that have asked for their room.
-	caches atomic.Int64
-	found  chan struct{}
+	caches  atomic.Int64
+	found   chan struct{}
+	buffers buffers
 
 	mu       sync.Mutex
 	accounts map[*Account]struct{}
@@ -52,13 +57,16 @@ type Budget struct {
 
 // New makes a budget of so many bytes for the node of this name.
 func New(node string, limit int64) *Budget {
-	return &Budget{node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
+	return &Budget{
+		node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{},
+		buffers: buffers{turn: make(chan struct{}, 1)},
+	}
 }
 
 // Limit returns the size of the budget in bytes.
 func (b *Budget) Limit() int64 { return b.limit }
 
-// quarter returns what all caches may hold together, and so may all requests.
+// quarter returns what all caches may hold together, and so may all requests, and all buffers.
 func (b *Budget) quarter() int64 { return max(b.limit/4, 1) }
 
 // Tight reports whether jobs need so much of the budget that buffers should stay small.
@@ -102,12 +110,12 @@ func (b *Budget) Largest() (job string, bytes int64) {
 	return job, bytes
 }
 
-// Holdings lists who holds memory, caches and requests included, the largest first.
+// Holdings lists who holds memory, caches, buffers and requests included, the largest first.
 func (b *Budget) Holdings() []Holding {
 	sums := map[Holding]int64{{Use: Requests}: b.taken.Load()}
 	b.mu.Lock()
 	for a := range b.accounts {
-		sums[Holding{Job: a.job, Use: a.use}] += a.needed.Load() + a.cached.Load()
+		sums[Holding{Job: a.job, Use: a.use}] += a.needed.Load() + a.cached.Load() + a.buffered.Load()
 	}
 	b.mu.Unlock()
 	var all []Holding

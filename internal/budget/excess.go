@@ -8,12 +8,18 @@ type Excess struct {
 	// Use is what the job needs most memory for, Bytes what it needs in all, and Limit the size of the budget.
 	Use          Use
 	Bytes, Limit int64
+	// waited is set if a large record would fit, but its turn has not come.
+	waited bool
 }
 
 // Error implements error. It says what to do.
 func (e *Excess) Error() string {
 	remedy := "Emit less for each record"
 	switch e.Use {
+	case LargeRecords:
+		return e.ofLargeRecord()
+	case Readers:
+		remedy = "Lower its parallelism"
 	case State, LogState:
 		remedy = "Start the program with state.backend.type: rocksdb, and it continues with its state"
 	case WorkingCopies:
@@ -21,6 +27,15 @@ func (e *Excess) Error() string {
 	}
 	return fmt.Sprintf("the job needs %.1f MiB of memory on node %s, mostly for %s. That is more than any other job there, and together they may use %.1f MiB. "+
 		"Nothing is lost. %s; or give the node more memory, then run `holdfast resume`", float64(e.Bytes)/(1<<20), e.Node, e.Use, float64(e.Limit)/(1<<20), remedy)
+}
+
+func (e *Excess) ofLargeRecord() string {
+	cause := fmt.Sprintf("too little of the node's budget of %.1f MiB is free", float64(e.Limit)/(1<<20))
+	if e.waited {
+		cause = "a stalled reader has held that memory for minutes"
+	}
+	return fmt.Sprintf("the job needs %.1f MiB of memory on node %s to read one large record or batch, but %s. Nothing is lost. "+
+		"Give the node more memory, then run `holdfast resume`", float64(e.Bytes)/(1<<20), e.Node, cause)
 }
 
 // Metadata describes the excess for programs. Its key "node" distinguishes it from other cases of STATE_TOO_LARGE.
@@ -96,6 +111,11 @@ func (b *Budget) stop(e *Excess) {
 			a.excess.CompareAndSwap(nil, e)
 		}
 	}
+	b.report(e)
+}
+
+// report hands an excess to the node. The caller holds mu.
+func (b *Budget) report(e *Excess) {
 	b.excesses = append(b.excesses, e)
 	select {
 	case b.found <- struct{}{}:

@@ -1,0 +1,213 @@
+package budget
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// LargeRecord is the size from which a reader awaits the memory for a record.
+const LargeRecord = 512 << 10
+
+// turnPatience is how long a reader waits for its turn while the reader that has the turn makes no progress.
+const turnPatience = 5 * time.Minute
+
+// buffers is the part of a budget that readers and publishers share.
+type buffers struct {
+	// turn has an element while a holder may exceed the share of large records.
+	turn chan struct{}
+
+	// mu guards what follows, and all holders and their buffers. It is taken before the budget's lock.
+	mu sync.Mutex
+	// held counts what Fit and Await have granted. awaited is the part that Await has granted to holders without the turn.
+	held, awaited int64
+	// progress counts the calls of Await that were made with the turn.
+	progress uint64
+}
+
+// holder is one reader or publisher.
+type holder struct {
+	ctx     context.Context
+	account *Account
+	// The sums of its buffers.
+	fitted, awaited, kept int64
+	hasTurn               bool
+}
+
+// Buffer is memory that one part of a reader or publisher takes for a job. Each method sets an amount of its own, which replaces the
+// previous one. A Buffer is safe for concurrent use, but only one goroutine of a holder may call Await. A nil Buffer has no limit.
+type Buffer struct {
+	of                    *holder
+	fitted, awaited, kept int64
+}
+
+type holderKey struct{}
+
+// Hold opens the account of a reader or publisher. Its parts get their buffers from the returned context, which also ends their waits.
+// Closing the returned buffer gives back the memory of all of them.
+func (b *Budget) Hold(ctx context.Context, job string, use Use) (context.Context, *Buffer) {
+	if b == nil {
+		return ctx, nil
+	}
+	h := &holder{ctx: ctx, account: b.Open(job, use)}
+	return context.WithValue(ctx, holderKey{}, h), &Buffer{of: h}
+}
+
+// NewBuffer returns an empty buffer of the context's holder, or nil if the context has none.
+func NewBuffer(ctx context.Context) *Buffer {
+	if h, ok := ctx.Value(holderKey{}).(*holder); ok {
+		return &Buffer{of: h}
+	}
+	return nil
+}
+
+func (u *Buffer) lock() *buffers {
+	p := &u.of.account.b.buffers
+	p.mu.Lock()
+	return p
+}
+
+// Fit returns how many bytes a buffer that can shrink may have now, between least and wanted. It gets half of what the other buffers leave
+// free, so there is always room for one more, and buffers that call Fit regularly end up with equal shares.
+func (u *Buffer) Fit(least, wanted int64) int64 {
+	if u == nil {
+		return wanted
+	}
+	p := u.lock()
+	defer p.mu.Unlock()
+	b := u.of.account.b
+	free := min(b.quarter(), b.limit-b.needed.Load()) - (p.held - u.fitted)
+	bytes := min(max(free/2, least), wanted)
+	u.of.change(bytes-u.fitted, 0)
+	u.fitted = bytes
+	return bytes
+}
+
+// Await returns when the buffer may have so many bytes for a large record. Such records share an eighth of the budget. A holder that needs
+// more waits for its turn, and keeps the turn until it holds no large record. It waits for nobody then, so holders cannot deadlock.
+//
+// # Errors
+//
+// An *Excess, for which the node suspends the holder's job: the record needs more than jobs leave free, or the turn does not come.
+// Otherwise the error of the holder's context.
+func (u *Buffer) Await(bytes int64) error {
+	if u == nil {
+		return nil
+	}
+	p, h := u.lock(), u.of
+	defer p.mu.Unlock()
+	b, more := h.account.b, bytes-u.awaited
+	if more > 0 && h.awaited+more > max(b.quarter(), b.limit-b.needed.Load()) {
+		return h.refuse(h.awaited+more, false)
+	}
+	if more > 0 && !h.hasTurn && p.awaited+more > b.quarter()/2 {
+		if err := h.takeTurn(h.awaited + more); err != nil {
+			return err
+		}
+	}
+	h.change(0, more)
+	u.awaited = bytes
+	return nil
+}
+
+// Keep records memory that a reader needs for as long as a file is open. It counts like state, and the error is that of [Account.Err].
+func (u *Buffer) Keep(bytes int64) error {
+	if u == nil {
+		return nil
+	}
+	defer u.lock().mu.Unlock()
+	u.of.kept += bytes - u.kept
+	u.kept = bytes
+	u.of.account.Set(u.of.kept)
+	return u.of.account.Err()
+}
+
+// Release gives back all memory of the buffer, which can then be used again.
+func (u *Buffer) Release() {
+	u.Fit(0, 0)
+	_ = u.Await(0) // giving back never fails
+	_ = u.Keep(0)  // the holder's Err has the excess
+}
+
+// HoldsRecord reports whether any buffer of the holder has memory for a large record.
+func (u *Buffer) HoldsRecord() bool {
+	if u == nil {
+		return false
+	}
+	defer u.lock().mu.Unlock()
+	return u.of.awaited > 0
+}
+
+// Err returns an *Excess once the holder's job must stop.
+func (u *Buffer) Err() error {
+	if u == nil {
+		return nil
+	}
+	return u.of.account.Err()
+}
+
+// Close gives back the memory of all buffers of the holder. Later calls of their methods charge nothing.
+func (u *Buffer) Close() {
+	if u == nil {
+		return
+	}
+	defer u.lock().mu.Unlock()
+	u.of.change(-u.of.fitted, -u.of.awaited)
+	u.of.account.Close()
+}
+
+// change adds to what a holder has, and ends its turn if it holds no large record. The caller holds the lock.
+func (h *holder) change(fitted, awaited int64) {
+	p := &h.account.b.buffers
+	if !h.account.closed {
+		h.fitted, h.awaited, p.held = h.fitted+fitted, h.awaited+awaited, p.held+fitted+awaited
+		h.account.buffered.Store(h.fitted + h.awaited)
+		if !h.hasTurn {
+			p.awaited += awaited
+		}
+	}
+	if !h.hasTurn {
+		return
+	}
+	if p.progress++; h.awaited == 0 {
+		h.hasTurn = false
+		<-p.turn
+	}
+}
+
+// takeTurn waits for the turn. The caller holds the lock, which is released in the meantime.
+func (h *holder) takeTurn(bytes int64) error {
+	p := &h.account.b.buffers
+	for !h.hasTurn {
+		seen, taken := p.progress, false
+		p.mu.Unlock()
+		select {
+		case p.turn <- struct{}{}:
+			taken = true
+		case <-time.After(turnPatience):
+		case <-h.ctx.Done():
+		}
+		p.mu.Lock()
+		switch {
+		case taken:
+			h.hasTurn, p.awaited = true, p.awaited-h.awaited
+		case h.ctx.Err() != nil:
+			return h.ctx.Err()
+		case p.progress == seen:
+			return h.refuse(bytes, true)
+		}
+	}
+	return nil
+}
+
+// refuse stops the holder's own job.
+func (h *holder) refuse(bytes int64, waited bool) error {
+	b := h.account.b
+	e := &Excess{Job: h.account.job, Node: b.node, Use: LargeRecords, Bytes: bytes, Limit: b.limit, waited: waited}
+	if h.account.excess.CompareAndSwap(nil, e) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.report(e)
+	}
+	return h.account.Err()
+}
