@@ -7,6 +7,8 @@ import (
 	"io"
 	"strconv"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
 )
 
 // Settings are the properties that every format and every connector of rows shares.
@@ -39,6 +41,9 @@ type File struct {
 	Partition []PartitionValue
 	// EventTime names the column from which the source takes timestamps, if any. A row needs a value there.
 	EventTime string
+	// Memory is charged by the reader, and may be nil. What does not fit goes to files in TempDir.
+	Memory  *budget.Buffer
+	TempDir string
 }
 
 // ReadFull fills b from the offset, which with b must lie within Size. Its error is never io.EOF.
@@ -105,7 +110,7 @@ type FileFormat interface {
 // Reader reads the rows of one file.
 type Reader interface {
 	// Next returns the next row, which is valid until the next call, or io.EOF. After a *FailedRecord reading
-	// continues. Any other error is final: a *DamagedFile, a *Mismatch, or an error of the File.
+	// continues. Any other error is final: a *DamagedFile, a *Mismatch, or an error of the File, of its Memory or of its TempDir.
 	Next() ([]byte, error)
 	// Place returns the place of the last record.
 	Place() Place

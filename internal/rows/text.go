@@ -51,7 +51,7 @@ func unescape(dst, b []byte) ([]byte, error) {
 // AppendText appends text as a JSON string, or returns ErrNotUTF8.
 func AppendText(dst, text []byte) ([]byte, error) {
 	dst = append(dst, '"')
-	start := 0
+	start, most := 0, len(dst)+MaxRecord
 	for i := skipPlain(text, 0); i < len(text); i = skipPlain(text, i) {
 		c := text[i]
 		if c >= utf8.RuneSelf {
@@ -64,8 +64,8 @@ func AppendText(dst, text []byte) ([]byte, error) {
 		}
 		if dst = append(dst, text[start:i]...); escaped[c] != 0 {
 			dst = append(dst, '\\', escaped[c])
-		} else {
-			dst = hex.AppendEncode(append(dst, `\u00`...), text[i:i+1])
+		} else if dst = hex.AppendEncode(append(dst, `\u00`...), text[i:i+1]); len(dst) > most { // six bytes for one
+			return dst, ErrTooLarge
 		}
 		i++
 		start = i

@@ -23,6 +23,7 @@ type reader struct {
 	header       []byte // its line, if it has several names
 	named, width int    // fields up to the last one with a name, and all fields
 	columns      []column
+	converter    *rows.Converter
 	constants    rows.Constants
 	skipped      int  // lines above the header that were taken for a title
 	doubtsQuotes bool // the start of the file does not show whether quotes enclose fields
@@ -47,7 +48,7 @@ func (f *Format) NewReader(file rows.File, position []byte) (rows.Reader, error)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{Input: in, format: f}
+	r := &reader{Input: in, format: f, converter: f.SourceConverter()}
 	if err = r.readHead(file); err == nil {
 		err = in.Resume(position)
 	}
@@ -175,10 +176,9 @@ func (r *reader) chooseColumns(names []string) error {
 	r.constants = r.constants.Without(names)
 	s.Columns = s.Columns.Without(r.constants.Names())
 	indexes, err := s.Match(names)
-	converter := s.SourceConverter()
 	for i, index := range indexes {
 		if c := s.Columns[i]; index >= 0 {
-			r.columns = append(r.columns, column{Column: c, index: index, label: rows.Label(c.Name), normalize: converter.Normalizer(&c.Type)})
+			r.columns = append(r.columns, column{Column: c, index: index, label: rows.Label(c.Name), normalize: r.converter.Normalizer(&c.Type)})
 		}
 	}
 	return err
@@ -255,6 +255,10 @@ func (r *reader) Inferred() string {
 }
 
 func (r *reader) Next() ([]byte, error) {
+	if r.Shrink() {
+		r.row, r.scratch, r.fields, r.undoubled = nil, nil, nil, nil
+		*r.converter = *r.format.SourceConverter()
+	}
 	for len(r.Data) > 0 || !r.EOF {
 		n, err := r.cut()
 		if err != nil {
@@ -312,7 +316,9 @@ func (r *reader) convert(record []byte) (err error) {
 			}
 			return rows.InColumn(c.Name, err)
 		}
-		row = append(row, ',')
+		if row = append(row, ','); len(row) > rows.MaxRecord {
+			return rows.ErrTooLarge
+		}
 	}
 	if r.row = rows.Close(row, '}'); len(r.constants) > 0 {
 		r.row, err = r.constants.AddTo(r.row)

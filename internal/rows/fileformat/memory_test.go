@@ -1,16 +1,128 @@
 package fileformat
 
 import (
-	"runtime/debug"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
 )
 
-func TestParquet_PagesBeyondMemoryStopTheSource(t *testing.T) {
-	large := strings.Repeat("x", 6<<20)
-	data := write(t, "parquet&columns=a STRING, b STRING", []string{`{"a":"` + large + `","b":"` + large + `"}`})
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(16 << 20))
-	if got := strings.Join(read(source(t, "parquet"), data, 9), ""); !strings.Contains(got, "Mismatch") || !strings.Contains(got, "more memory") {
-		t.Errorf("got %.200s, want a refusal that names the remedy", got)
+// within returns a file whose reader is charged to a budget of so many bytes.
+func within(t *testing.T, limit int64, data []byte) (rows.File, *budget.Budget) {
+	in, b := file(data), budget.New("n", limit)
+	_, in.Memory = b.Hold(t.Context(), "job", budget.Readers)
+	in.TempDir = t.TempDir()
+	return in, b
+}
+
+// DuckDB's pages have up to 100 MiB for each column.
+func TestParquet_PagesBeyondMemoryGoToTheDisk(t *testing.T) {
+	const count, width = 12000, 1000
+	path := filepath.Join(t.TempDir(), "f.parquet")
+	rowstest.DuckDB(t, fmt.Sprintf("copy (select lpad(i::text, %d, 'a') a, lpad((i // 20)::text, %[1]d, 'b') b, lpad(i::text, %[1]d, 'c') c from range(%d) t(i)) to '%s'", width, count, path))
+	in, b := within(t, 16<<20, load(t, path))
+	before := heap()
+	r, err := source(t, "parquet").NewReader(in, nil)
+	require.NoError(t, err)
+	pad := func(with string, n int) string { return strings.Repeat(with, width-len(fmt.Sprint(n))) + fmt.Sprint(n) }
+	for i := range count {
+		row, err := r.Next()
+		if want := fmt.Sprintf(`{"a":"%s","b":"%s","c":"%s"}`, pad("a", i), pad("b", i/20), pad("c", i)); err != nil || string(row) != want {
+			t.Fatalf("row %d: got %.50s and %v", i, row, err)
+		}
+	}
+	if held := heap() - before; held > b.Limit()/4 {
+		t.Errorf("the reader holds %d bytes of the heap, want at most a quarter of the budget", held)
+	}
+	if r.Close(); len(b.Holdings()) > 0 {
+		t.Errorf("%v is left", b.Holdings())
+	}
+
+	in.TempDir = filepath.Join(in.TempDir, "missing")
+	if got, _ := readSome(source(t, "parquet"), in, nil, 1); !strings.HasPrefix(got[0], "*fmt.wrapError keep pages") {
+		t.Errorf("got %.100s, want an outage of the disk", got[0])
+	}
+}
+
+func TestParquet_EveryEncodingIsReadFromTheDisk(t *testing.T) {
+	columns, golden := rowstest.Golden(t)
+	var want []string
+	for i := range 3 * len(golden) { // the padding uses up the heap that every reader gets
+		want = append(want, fmt.Sprintf(`{"padding":"%0400000d",%s`, i, golden[i%len(golden)][1:]))
+	}
+	path := save(t, "f.parquet", write(t, "parquet&columns=padding STRING, "+columns, want))
+	for _, theirs := range rowstest.Python(t, "testdata/rewrite.py", path) {
+		in, _ := within(t, 1<<20, load(t, theirs))
+		got, _ := readSome(source(t, "parquet"), in, nil, 999)
+		rowstest.Equal(t, theirs, got, want)
+	}
+}
+
+func TestReader_AwaitsALargeRowAndGivesItsMemoryBack(t *testing.T) {
+	large := `{"a":"` + strings.Repeat(`x\"`, 2<<20) + `"}`
+	for _, name := range []string{"csv", "json", "parquet", "text"} {
+		text := name
+		if name != "text" {
+			text += "&columns=a STRING"
+		}
+		data := write(t, text, []string{large, large, `{"a":"y"}`})
+		in, b := within(t, 256<<20, data)
+		before := heap()
+		r, err := source(t, text).NewReader(in, nil)
+		require.NoError(t, err)
+		for _, isLarge := range []bool{true, true, false} {
+			row, err := r.Next()
+			if require.NoError(t, err); len(row) >= len(large) != isLarge || in.Memory.HoldsRecord() != isLarge {
+				t.Errorf("%s: got %d bytes and %v", name, len(row), b.Holdings())
+			}
+		}
+		if held := heap() - before; name != "parquet" && held > 2<<20 { // Parquet has its page
+			t.Errorf("%s still holds %d bytes", name, held)
+		}
+		if _, err := r.Next(); !errors.Is(err, io.EOF) {
+			t.Errorf("%s ends with %v", name, err)
+		}
+
+		in, _ = within(t, 4<<20, data)
+		if got, _ := readSome(source(t, text), in, nil, 1); !strings.HasPrefix(got[0], "*budget.Excess") {
+			t.Errorf("%s: got %.100s on a node that is too small", name, got[0])
+		}
+	}
+}
+
+// Each of these bytes takes six in a row.
+func TestCSV_ControlCharactersDoNotOutgrowARow(t *testing.T) {
+	for _, columns := range []int{1, 15} {
+		header := "c" + strings.Join(strings.Split("abcdefghijklmno"[:columns], ""), ",c")
+		line := strings.Repeat(strings.Repeat("\x00", 15<<20/columns)+",", columns)
+		in, _ := within(t, 64<<20, []byte(header+"\n"+line[:len(line)-1]+"\n"))
+		before := heap()
+		r, err := source(t, "csv").NewReader(in, nil)
+		require.NoError(t, err)
+		_, err = r.Next()
+		if err == nil || !strings.Contains(err.Error(), "larger than 16 MiB") {
+			t.Errorf("%d columns: got %v", columns, err)
+		}
+		if held := heap() - before; held > 48<<20 {
+			t.Errorf("%d columns: the reader holds %d bytes", columns, held)
+		}
+		r.Close()
+	}
+}
+
+func TestText_TheWindowOfZstdIsCharged(t *testing.T) {
+	const frame = "\x28\xb5\x2f\xfd\x00\x80" + "\x11\x00\x00" + "x\n" // a window of 64 MiB, and one raw block
+	for limit, want := range map[int64]string{128 << 20: `"x"`, 32 << 20: "*budget.Excess"} {
+		in, _ := within(t, limit, []byte(frame))
+		if got, _ := readSome(source(t, "text"), in, nil, 1); !strings.HasPrefix(got[0], want) {
+			t.Errorf("with %d bytes: got %s, want %s", limit, got[0], want)
+		}
 	}
 }

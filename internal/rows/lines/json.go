@@ -52,12 +52,8 @@ func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
 	if r.inArray || indentedStart.Match(in.Data) || ignoresLines(in.Data) {
 		r.record = r.element
 	}
-	if j.Columns != nil {
-		r.normalize = j.SourceConverter().RowNormalizer(j.Columns)
-	}
-	if constants := j.Constants(f); len(constants) > 0 || j.Columns == nil && j.RowType != nil {
-		r.speller = newSpeller(j.Spellings(), constants)
-	}
+	r.format, r.constants = j, j.Constants(f)
+	r.prepare()
 	if err := in.Resume(position); err != nil {
 		in.Close()
 		return nil, err
@@ -67,6 +63,8 @@ func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
 
 type jsonReader struct {
 	*textfile.Input
+	format    *JSON
+	constants rows.Constants
 	record    func() ([]byte, error)
 	inArray   bool
 	spellings spellings
@@ -76,7 +74,22 @@ type jsonReader struct {
 	row       []byte
 }
 
+// prepare gives the reader converters and buffers that hold no memory of earlier records.
+func (r *jsonReader) prepare() {
+	j := r.format
+	r.row, r.checker = nil, rows.Checker{}
+	if j.Columns != nil {
+		r.normalize = j.SourceConverter().RowNormalizer(j.Columns)
+	}
+	if len(r.constants) > 0 || j.Columns == nil && j.RowType != nil {
+		r.speller = newSpeller(j.Spellings(), r.constants)
+	}
+}
+
 func (r *jsonReader) Next() ([]byte, error) {
+	if r.Shrink() {
+		r.prepare()
+	}
 	for {
 		record, err := r.record()
 		if err != nil {

@@ -37,6 +37,9 @@ type textReader struct {
 }
 
 func (r *textReader) Next() ([]byte, error) {
+	if r.Shrink() {
+		r.row = nil
+	}
 	line, err := r.Line()
 	if err != nil {
 		return nil, err

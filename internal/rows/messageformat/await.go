@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 // RegistryIsAway reports whether the error of a format may end by itself.
 func RegistryIsAway(err error) bool {
-	return err != nil && !errors.As(err, new(*rows.Rejection)) && !errors.As(err, new(*rows.Mismatch))
+	return err != nil && !errors.As(err, new(*rows.Rejection)) && !errors.As(err, new(*rows.Mismatch)) && !errors.As(err, new(*budget.Excess))
 }
 
 // AwaitRegistry repeats a call of a format until the registry answers or ctx ends.

@@ -2,6 +2,7 @@ package messageformat
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows/registry/registrytest"
 )
 
@@ -80,5 +82,17 @@ func TestProtobuf_MessageBeyondMemoryFailsAlone(t *testing.T) {
 	expect(t, decodeOrder("\x12\x80\x80\x80\x02"+strings.Repeat("\x01", 4<<20)), "rejected", "more memory")
 	if n := strings.Count(decodeOrder(strings.Repeat(item, 20_000)), `{"n":1}`); n != 20_000 {
 		t.Errorf("a large message that fits gave %d items", n)
+	}
+}
+
+func TestProtobuf_AwaitsTheMemoryOfALargeMessage(t *testing.T) {
+	r := registrytest.Start(t)
+	r.Register("t-value", "PROTOBUF", `syntax = "proto3"; message Order { repeated Item items = 1; } message Item { int32 n = 1; }`)
+	for limit, fits := range map[int64]bool{64 << 20: true, 4 << 20: false} {
+		ctx, memory := budget.New("n", limit).Hold(t.Context(), "job", budget.Readers)
+		_, err := decoder(t, r).Decode(ctx, &Message{Value: []byte("\x00\x00\x00\x00\x01\x00" + strings.Repeat("\x0a\x02\x08\x01", 20_000))})
+		if (err == nil) != fits || !errors.Is(err, memory.Err()) || RegistryIsAway(err) || memory.HoldsRecord() {
+			t.Errorf("with a budget of %d bytes: got %v", limit, err)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/avro"
 	"github.com/holdfast-io/holdfast/internal/rows/protobuf"
@@ -48,8 +49,10 @@ type schemaID struct {
 
 type entry struct {
 	decode rows.Transcoder
-	err    error // instead of decode, until expiry
-	expiry time.Time
+	// footprint returns the memory that decode takes for a payload, besides the row. It is nil if there is none.
+	footprint func(payload []byte) int64
+	err       error // instead of decode, until expiry
+	expiry    time.Time
 }
 
 func (c *schemaCache) decode(ctx context.Context, topic string, dst, message, header []byte) (_ []byte, err error) {
@@ -75,7 +78,21 @@ func (c *schemaCache) decode(ctx context.Context, topic string, dst, message, he
 	if e.err != nil {
 		return dst, e.err
 	}
+	if e.footprint != nil {
+		return e.decodeWithinBudget(ctx, dst, message[n:])
+	}
 	return e.decode(dst, message[n:])
+}
+
+func (e *entry) decodeWithinBudget(ctx context.Context, dst, payload []byte) ([]byte, error) {
+	if bytes := e.footprint(payload); bytes >= budget.LargeRecord {
+		memory := budget.NewBuffer(ctx)
+		if err := memory.Await(bytes); err != nil {
+			return dst, err
+		}
+		defer memory.Release()
+	}
+	return e.decode(dst, payload)
 }
 
 func (c *schemaCache) fetch(ctx context.Context, key schemaID) (name string, s registry.Schema, err error) {
@@ -103,7 +120,7 @@ func (c *schemaCache) load(ctx context.Context, key schemaID) (*entry, error) {
 	case c.only != "" && s.Type != c.only:
 		e.err = rows.Reject("expected a schema of the type %s, but schema %s has %.20s", c.only, name, s.Type)
 	default:
-		if e.decode, err = c.compile(s); err != nil {
+		if err = c.compile(s, e); err != nil {
 			return nil, rows.Mismatched("schema %s cannot be used: %v", name, err)
 		}
 	}
@@ -118,19 +135,22 @@ func (c *schemaCache) load(ctx context.Context, key schemaID) (*entry, error) {
 	return e, nil
 }
 
-func (c *schemaCache) compile(s registry.Schema) (rows.Transcoder, error) {
+func (c *schemaCache) compile(s registry.Schema, e *entry) error {
 	switch s.Type {
 	case registry.Avro:
 		schema, err := avro.ParseWriters(s.SchemaText)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return schema.ConnectDecoder(c.reader, c.connect), nil
+		e.decode = schema.ConnectDecoder(c.reader, c.connect)
 	case registry.Protobuf:
 		schema, err := protobuf.Parse(s.SchemaText)
-		return schema.Decode, err
+		e.decode, e.footprint = schema.Decode, schema.Footprint
+		return err
 	case registry.JSON:
-		return copyJSON(), nil
+		e.decode = copyJSON()
+	default:
+		return fmt.Errorf("the type %.20q is not supported", s.Type)
 	}
-	return nil, fmt.Errorf("the type %.20q is not supported", s.Type)
+	return nil
 }

@@ -159,6 +159,9 @@ func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error)
 	return err == nil, err
 }
 
+// Shrink drops the buffers of earlier messages.
+func (d *Decoder) Shrink() { d.key.row, d.value.row, d.change = nil, nil, nil }
+
 // Consumes reports whether a header only describes the encoding that Decode removes.
 func (d *Decoder) Consumes(header string) bool {
 	return header == ValueSchemaHeader || header == KeySchemaHeader && !d.key.isRaw()

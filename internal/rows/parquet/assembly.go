@@ -184,7 +184,7 @@ func (r *reader) leaf(n *node) assembler {
 		if c.definition != n.defined {
 			fail("column %q lacks a value", e.Name)
 		}
-		if v := c.value(); len(v) > rows.MaxRecord {
+		if v := c.value(); len(dst)+len(v) > r.rowRoom && !r.makeRoom(dst, v) {
 			err = rows.ErrTooLarge
 		} else {
 			dst, err = printValue(dst, v)

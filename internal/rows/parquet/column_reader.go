@@ -1,9 +1,9 @@
 package parquet
 
 import (
+	"encoding/binary"
 	"hash/crc32"
 	"math/bits"
-	"slices"
 
 	"github.com/parquet-go/parquet-go/format"
 
@@ -26,11 +26,16 @@ type columnReader struct {
 	codec                    format.CompressionCodec
 	offset, end              int64 // of the bytes after ahead, and of the chunk's end
 	ahead                    input
-	buffer, page             []byte
+	buffer, page, scratch    []byte
 	inChunk, inPage          int64 // entries left after the page, and in it
 	definitions, repetitions hybrid
-	dictionary               [][]byte
+	dictionary               entries
 	value                    values // must be called once for each entry that has a value
+}
+
+// forget drops all that refers to the pages of the row group.
+func (c *columnReader) forget() {
+	*c = columnReader{node: c.node, reader: c.reader, size: c.size, row: -1}
 }
 
 func (c *columnReader) start(chunk *columnChunk) {
@@ -48,8 +53,6 @@ func (c *columnReader) start(chunk *columnChunk) {
 		fail("column %q has invalid metadata", c.element.Name)
 	}
 	c.codec, c.end, c.inChunk = m.Codec, c.offset+m.TotalCompressedSize, m.NumValues
-	c.ahead, c.page, c.dictionary, c.inPage, c.row, c.definition = nil, nil, nil, 0, -1, 0
-	c.reader.reserve(cap(c.buffer))
 	c.advance()
 }
 
@@ -114,8 +117,8 @@ func (c *columnReader) fetch(n int) {
 		panic(cutOff)
 	}
 	more, kept := int(min(left, max(missing, min(c.end-c.offset, missing+readAhead)))), len(c.ahead)
-	c.reader.reserve(max(kept+more-cap(c.buffer), 0))
-	c.buffer = slices.Grow(append(c.buffer[:0], c.ahead...), more)[:kept+more]
+	c.buffer = c.reader.grow(c.buffer, kept+more)
+	copy(c.buffer, c.ahead)
 	c.reader.readAt(c.buffer[kept:], c.offset)
 	c.ahead, c.offset = c.buffer, c.offset+int64(more)
 }
@@ -146,28 +149,38 @@ func (c *columnReader) unpacked(packed []byte, size int32) input {
 	if size < 0 {
 		panic(cutOff)
 	}
-	if grown := int(size) - len(c.page); grown > 0 {
-		c.reader.reserve(grown)
-		c.page = make([]byte, size)
-	}
-	unpack(c.codec, c.page[:size], packed)
-	return c.page[:size]
+	c.page = c.reader.grow(c.page, int(size))
+	unpack(c.codec, c.page, packed)
+	return c.page
 }
 
+// entries are the values of a dictionary. bounds has the start and the end of each in data, with four bytes for each number.
+type entries struct{ data, bounds []byte }
+
 func (c *columnReader) readDictionary(h *format.PageHeader, packed []byte) {
-	const sliceSize = 24
 	count, size := int(h.DictionaryPageHeader.V.NumValues), int(h.UncompressedPageSize)
 	if count < 0 || count > size+1 {
 		panic(cutOff)
 	}
-	c.reader.reserve(size + count*sliceSize)
-	page := make([]byte, size)
+	page := c.reader.grow(nil, size)
 	unpack(c.codec, page, packed)
-	next := c.decoder(format.Plain, page)
-	c.dictionary = make([][]byte, count)
-	for i := range c.dictionary {
-		c.dictionary[i] = next()
+	next, d, end := c.decoder(format.Plain, page), entries{page, c.reader.grow(nil, 8*count)[:0]}, 0
+	physical := c.element.Type.V
+	if physical == format.Boolean {
+		d.data = []byte{0, 1}
 	}
+	for range count {
+		v, start := next(), end
+		switch physical {
+		case format.Boolean:
+			start = int(v[0])
+		case format.ByteArray:
+			start += 4 // its length
+		}
+		end = start + len(v)
+		d.bounds = binary.LittleEndian.AppendUint64(d.bounds, uint64(start)|uint64(end)<<32)
+	}
+	c.dictionary = d
 }
 
 func levelWidth(highest int) uint { return uint(bits.Len(uint(highest))) }

@@ -138,25 +138,27 @@ func (c *columnReader) decoder(encoding format.Encoding, in input) values {
 	case encoding == format.DeltaLengthByteArray && physical == format.ByteArray:
 		return deltaLengthValues(in)
 	case encoding == format.DeltaByteArray && physical >= format.ByteArray:
-		return deltaValues(in, c.size)
+		return c.deltaValues(in)
 	case encoding == format.ByteStreamSplit && c.size > 0 && len(in)%c.size == 0:
-		return splitValues(in, c.size)
+		c.scratch = c.reader.grow(c.scratch, c.size)
+		return splitValues(in, c.scratch)
 	}
 	fail("the encoding %v (%d) is not supported for %v", encoding, int(encoding), c.element.Type.V)
 	return nil
 }
 
-func dictionaryValues(in input, dictionary [][]byte) values {
+func dictionaryValues(in input, dictionary entries) values {
 	h := hybrid{width: uint(in[0]), in: in[1:]}
 	if h.width > 32 {
 		fail("a dictionary index has more than 32 bits")
 	}
 	return func() []byte {
-		i := h.next()
-		if i >= len(dictionary) {
+		i := 8 * h.next()
+		if i >= len(dictionary.bounds) {
 			fail("an index is beyond the dictionary")
 		}
-		return dictionary[i]
+		bounds := binary.LittleEndian.Uint64(dictionary.bounds[i:])
+		return dictionary.data[uint32(bounds) : bounds>>32]
 	}
 }
 
@@ -166,7 +168,7 @@ func deltaLengthValues(in input) values {
 	return func() []byte { return in.take(int(int32(lengths.next()))) }
 }
 
-func deltaValues(in input, size int) values {
+func (c *columnReader) deltaValues(in input) values {
 	prefixes := newDeltas(in)
 	suffix := deltaLengthValues(prefixes.rest())
 	var value []byte
@@ -175,15 +177,20 @@ func deltaValues(in input, size int) values {
 		if shared > len(value) {
 			panic(cutOff)
 		}
-		if value = append(value[:shared], suffix()...); size > 0 && len(value) != size {
+		rest := suffix()
+		if n := shared + len(rest); n > cap(value) {
+			c.scratch = c.reader.grow(c.scratch, n)
+			value = append(c.scratch[:0], value[:shared]...)
+		}
+		if value = append(value[:shared], rest...); c.size > 0 && len(value) != c.size {
 			fail("a value of a fixed length has another length")
 		}
 		return value
 	}
 }
 
-func splitValues(in input, size int) values {
-	value, count, i := make([]byte, size), len(in)/size, 0
+func splitValues(in input, value []byte) values {
+	count, i := len(in)/len(value), 0
 	return func() []byte {
 		if i == count {
 			panic(cutOff)

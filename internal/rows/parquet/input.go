@@ -11,7 +11,7 @@ import (
 // turns them into errors.
 type (
 	damage string              // the file is corrupt, or uses a feature that is not supported
-	outage struct{ err error } // the storage has failed
+	outage struct{ err error } // the storage has failed, or the node has no room
 )
 
 const cutOff = damage("a page or the footer is shorter than its content")
@@ -63,12 +63,24 @@ const (
 	thriftStruct
 )
 
-// maxListed bounds the structures in the lists of a footer. Each takes up to 100 bytes when it is decoded.
-const maxListed = 2 << 20
+// maxListed bounds the structures in the lists of a footer, and listedBytes is about what each takes when it is decoded.
+const maxListed, listedBytes = 2 << 20, 100
 
 // unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it.
 // It walks over the structure first, because the library allocates whatever a length says.
-func unmarshal(b []byte, v any) (n int) {
+func unmarshal(b []byte, v any) int {
+	n, _ := measure(b)
+	if n == 0 {
+		return 0
+	}
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), b[:n], v); err != nil {
+		fail("invalid metadata: %v", err)
+	}
+	return n
+}
+
+// measure returns the length of the Thrift structure at the start of b, or 0 if b ends within it, and the number of structures in its lists.
+func measure(b []byte) (n, listed int) {
 	defer func() {
 		if p := recover(); p != nil && p != cutOff {
 			panic(p)
@@ -76,11 +88,7 @@ func unmarshal(b []byte, v any) (n int) {
 	}()
 	w := thriftWalker{input: b}
 	w.skip(thriftStruct, 0)
-	n = len(b) - len(w.input)
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), b[:n], v); err != nil {
-		fail("invalid metadata: %v", err)
-	}
-	return n
+	return len(b) - len(w.input), w.listed
 }
 
 type thriftWalker struct {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
@@ -17,17 +18,20 @@ type reader struct {
 	assemble  assembler
 	constants rows.Constants
 	reserved  int
+	pages     pageMemory
 
 	// Numbers of rows in the file: the next one, the bounds of the current row group, and the end.
 	next, groupStart, groupEnd, total int64
 
 	row []byte
-	err error // final
+	// rowRoom is how large the row may become before more memory is awaited.
+	rowRoom int
+	err     error // final
 }
 
 // NewReader implements rows.FileFormat. A position is the number of rows before it.
 func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err error) {
-	r := &reader{file: file, converter: *f.SourceConverter()}
+	r := &reader{file: file, converter: *f.SourceConverter(), pages: pageMemory{budget: file.Memory, tempDir: file.TempDir}, rowRoom: budget.LargeRecord}
 	defer r.catch(&err)
 	if err := rows.ParsePosition(position, &r.next); err != nil {
 		return nil, err
@@ -62,20 +66,35 @@ func (r *reader) catch(err *error) {
 	*err = r.err
 }
 
-func (r *reader) readAt(b []byte, offset int64) {
-	if err := r.file.ReadFull(b, offset); err != nil {
-		panic(outage{err})
-	}
-}
+func (r *reader) readAt(b []byte, offset int64) { must(r.file.ReadFull(b, offset)) }
 
-// reserve counts memory that the columns of the row group are about to take.
-func (r *reader) reserve(n int) {
-	if r.reserved += n; r.reserved > maxPages {
+// grow returns a buffer of n bytes for the current row group: the old one, or a new one without its content.
+func (r *reader) grow(old []byte, n int) []byte {
+	if n <= cap(old) {
+		return old[:n]
+	}
+	size := max(n, min(cap(old)+cap(old)/4, maxPage))
+	if r.reserved += size - cap(old); r.reserved > maxPages {
 		fail("the pages of one row need more than 1 GiB; declare fewer columns")
 	}
-	if most := rows.DecodingBytes(); n > 0 && int64(r.reserved) > most {
-		panic(outage{rows.Mismatched("the pages of one row need more than the %d MiB that this node has for a file; declare fewer columns, "+
-			"write smaller pages, or give the nodes more memory", most>>20)})
+	return r.pages.allocate(size)[:n]
+}
+
+// makeRoom awaits the memory for a large row that is about to get another value. It reports false if the value exceeds any row.
+func (r *reader) makeRoom(row, value []byte) bool {
+	if len(value) > rows.MaxRecord {
+		return false
+	}
+	size := len(row) + len(value)
+	r.rowRoom = min(size+size/4, rows.MaxRecord)
+	must(r.file.Memory.Await(2 * int64(r.rowRoom))) // for the row, and for its converted values
+	return true
+}
+
+// must ends the reader after an error that the file is not to blame for.
+func must(err error) {
+	if err != nil {
+		panic(outage{err})
 	}
 }
 
@@ -94,8 +113,11 @@ func (r *reader) readFooter() (root *node) {
 		fail("the footer is larger than the file or than 256 MiB")
 	}
 	var metadata footer
+	must(r.file.Memory.Keep(size))
 	encoded := make([]byte, size)
-	if r.readAt(encoded, r.file.Size-8-size); unmarshal(encoded, &metadata) == 0 {
+	r.readAt(encoded, r.file.Size-8-size)
+	_, listed := measure(encoded)
+	if must(r.file.Memory.Keep(size + int64(listed)*listedBytes)); unmarshal(encoded, &metadata) == 0 {
 		panic(cutOff)
 	}
 	p := schemaParser{elements: metadata.Schema}
@@ -137,7 +159,11 @@ func converted(assemble assembler, normalize rows.Normalizer) assembler {
 		if value, err = assemble(value[:0]); err != nil {
 			return dst, err
 		}
-		return normalize(dst, value)
+		dst, err = normalize(dst, value)
+		if cap(value) > budget.LargeRecord {
+			value = nil
+		}
+		return dst, err
 	}
 }
 
@@ -149,6 +175,10 @@ func (r *reader) Next() (_ []byte, err error) {
 		return nil, io.EOF
 	}
 	defer r.catch(&err)
+	if r.rowRoom > budget.LargeRecord {
+		r.row, r.rowRoom = nil, budget.LargeRecord
+		must(r.file.Memory.Await(0))
+	}
 	if r.next >= r.groupEnd {
 		r.startGroup()
 	}
@@ -177,7 +207,11 @@ func (r *reader) startGroup() {
 		g, r.groups = r.groups[0], r.groups[1:]
 		r.groupStart, r.groupEnd = r.groupEnd, r.groupEnd+g.NumRows
 	}
+	for _, c := range r.columns {
+		c.forget()
+	}
 	r.reserved = 0
+	r.pages.release()
 	for _, c := range r.columns {
 		c.start(&g.Columns[c.leaf])
 		c.skipTo(r.next - r.groupStart)
@@ -197,4 +231,8 @@ func (r *reader) Consumed() int64 {
 	return int64(float64(r.file.Size) * float64(r.next) / float64(r.total))
 }
 
-func (r *reader) Close() { r.groups, r.columns, r.assemble, r.err = nil, nil, nil, io.ErrClosedPipe }
+func (r *reader) Close() {
+	r.groups, r.columns, r.assemble, r.err = nil, nil, nil, io.ErrClosedPipe
+	r.pages.release()
+	r.file.Memory.Release()
+}

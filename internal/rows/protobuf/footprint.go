@@ -11,8 +11,23 @@ const (
 	// messageBytes and valueBytes are about what dynamicpb takes for a message and for any other value.
 	messageBytes, valueBytes = 500, 50
 	// harmless is the size up to which no payload can take much memory.
-	harmless = 64 << 10
+	harmless = 8 << 10
 )
+
+// Footprint returns about how much memory Decode takes for a payload. It is 0 for a small payload, and for one that Decode rejects for its size.
+func (s *Schema) Footprint(payload []byte) int64 {
+	if len(payload) <= harmless {
+		return 0
+	}
+	d, payload := s.indexed(payload)
+	if d == nil {
+		return 0
+	}
+	if need := footprint(d, payload, 0); need <= rows.DecodingBytes() {
+		return need
+	}
+	return 0
+}
 
 // checkFootprint rejects a payload whose decoded message would not fit into memory.
 func checkFootprint(d protoreflect.MessageDescriptor, payload []byte) error {

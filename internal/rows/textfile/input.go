@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
@@ -25,6 +26,7 @@ type Input struct {
 
 	stream
 	buffer []byte
+	large  bool  // the buffer has grown for a large record, whose memory was awaited
 	err    error // follows Data
 	offset int64 // of Data in the text
 	lines  int64 // before Data
@@ -57,18 +59,54 @@ func (in *Input) More() error {
 	if in.err != nil {
 		return in.err
 	}
-	if size := min(max(blockSize, 4*len(in.Data)), most); size > len(in.buffer) || size < len(in.buffer)/8 {
-		in.buffer = make([]byte, size)
+	window, err := in.grow(min(max(blockSize, 4*len(in.Data)), most))
+	if err != nil {
+		return err
 	}
-	filled := copy(in.buffer, in.Data)
-	for filled < len(in.buffer) && in.err == nil && !in.EOF {
-		n, err := in.text.Read(in.buffer[filled:])
+	filled := copy(window, in.Data)
+	for filled < len(window) && in.err == nil && !in.EOF {
+		n, err := in.text.Read(window[filled:])
 		if filled, in.EOF = filled+n, errors.Is(err, io.EOF); err != nil && !in.EOF {
 			in.err = in.classify(err)
 		}
 	}
 	in.Data = in.buffer[:filled]
 	return nil
+}
+
+// grow returns the part of the buffer to fill, which gets a new size if need be. Little is read beyond a large record, so that Shrink keeps little.
+func (in *Input) grow(size int) ([]byte, error) {
+	if in.large = in.large || len(in.Data) >= budget.LargeRecord; !in.large {
+		if size > len(in.buffer) || size < len(in.buffer)/8 {
+			in.buffer = make([]byte, size)
+		}
+		return in.buffer, nil
+	}
+	fill := min(len(in.Data)+beyond(len(in.Data)), size)
+	if fill <= len(in.buffer) {
+		size = len(in.buffer)
+	}
+	if err := in.file.Memory.Await(2 * int64(size)); err != nil { // for the text and its row
+		return nil, err
+	}
+	if size > len(in.buffer) {
+		in.buffer = make([]byte, size)
+	}
+	return in.buffer[:fill], nil
+}
+
+// beyond returns how much more is read when so many bytes of a large record are known.
+func beyond(known int) int { return max(blockSize, known/8) }
+
+// Shrink gives back the memory of a large record that has been consumed. If it reports true, the caller must drop its own buffers too.
+func (in *Input) Shrink() bool { return in.large && in.shrink() }
+
+func (in *Input) shrink() bool {
+	if len(in.Data) > beyond(len(in.buffer)) {
+		return false
+	}
+	in.Data, in.buffer, in.large = slices.Clone(in.Data), nil, false
+	return in.file.Memory.Await(0) == nil
 }
 
 // Take consumes and returns a record of n bytes that has the given number of line ends.
@@ -93,10 +131,11 @@ func (in *Input) Line() ([]byte, error) {
 			}
 			return line, nil
 		}
+		if oversized != nil {
+			in.Take(len(in.Data)-1, 0)
+		}
 		if err := in.More(); errors.Is(err, rows.ErrTooLarge) {
-			if passed := in.Take(len(in.Data)-1, 0); oversized == nil {
-				oversized = slices.Clone(passed[:keptOfOversized])
-			}
+			oversized = slices.Clone(in.Data[:keptOfOversized])
 		} else if err != nil {
 			return nil, err
 		}

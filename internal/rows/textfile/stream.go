@@ -96,6 +96,9 @@ type stream struct {
 func (s *stream) open(f rows.File, declared Encoding) error {
 	s.file.File = f
 	s.raw = bufio.NewReaderSize(&s.file, int(min(f.Size, blockSize)))
+	if err := f.Memory.Keep(2*blockSize + s.window()); err != nil {
+		return err
+	}
 	if err := s.unpack(); err != nil {
 		return s.classify(err)
 	}
@@ -118,6 +121,22 @@ func (s *stream) open(f rows.File, declared Encoding) error {
 	}
 	_, err = unpacked.Discard(mark)
 	return err
+}
+
+// window returns the memory that unpacking the first frame of a zstd file takes, or 0 for any other file.
+func (s *stream) window() int64 {
+	var h zstd.Header
+	start, _ := s.raw.Peek(zstd.HeaderMaxSize) // s.file keeps the error
+	if h.Decode(start) != nil {
+		return 0
+	}
+	if h.SingleSegment {
+		h.WindowSize = h.FrameContentSize
+	}
+	if h.WindowSize > maxWindow { // the decoder refuses it
+		return 0
+	}
+	return int64(h.WindowSize)
 }
 
 func (s *stream) unpack() error {
@@ -179,6 +198,7 @@ func (s *stream) Damaged(err error) error { return &rows.DamagedFile{File: s.fil
 
 // Close implements rows.Reader.
 func (s *stream) Close() {
+	s.file.Memory.Release()
 	if s.unpacker != nil {
 		_ = s.unpacker.Close() // repeats the error of a read
 	}

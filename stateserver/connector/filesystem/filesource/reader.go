@@ -12,14 +12,16 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 const (
-	// batchBytes ends a batch, and pollWait is the longest that Poll waits for the next listing.
-	batchBytes = 1 << 20
-	pollWait   = 100 * time.Millisecond
+	// batchBytes ends a batch, or as little as leastBatchBytes where memory is short. A node has about batchCopies of each batch.
+	batchBytes, leastBatchBytes, batchCopies = 1 << 20, 64 << 10, 4
+	// pollWait is the longest that Poll waits for the next listing.
+	pollWait = 100 * time.Millisecond
 	// headStart is how long new files of a watched directory wait, so that all subtasks hold event time for theirs before one moves it.
 	headStart = time.Second
 	// listingPatience is how late a listing may be, besides twice the duration of the last one, before the ends count as unknown.
@@ -35,6 +37,8 @@ type reader struct {
 	*fileSource
 	options   source.OpenOptions
 	converter *rows.Converter
+	// batches is the memory of the batches in flight, and decoding is the memory of the open file.
+	batches, decoding *budget.Buffer
 	// indexOf has the index in options.Splits for each partition of the reader, and offsets count the bytes read of each split.
 	indexOf map[uint32]int
 	offsets []int64
@@ -150,7 +154,7 @@ func (r *reader) open(ctx context.Context, f *file) error {
 	if r.cursors[f.id] = c; c.Version != f.Version {
 		return storage.ErrChanged
 	}
-	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size, EventTime: r.EventTime}
+	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size, EventTime: r.EventTime, Memory: r.decoding, TempDir: f.env.TempDir}
 	if r.Partition {
 		in.Partition = f.partition()
 	}
@@ -184,7 +188,8 @@ func (r *reader) postpone(f *file) {
 // read appends rows of the open file. Its errors are those of rows.Reader.
 func (r *reader) read(f *file, b *source.Batch, limit int) error {
 	e, c := source.Entry{Split: r.splitOf(f.id), LeaderEpoch: -1}, r.cursors[f.id]
-	for b.Len() < limit && b.Bytes() < batchBytes {
+	most := int(r.batches.Fit(batchCopies*leastBatchBytes, batchCopies*batchBytes) / batchCopies)
+	for b.Len() < limit && b.Bytes() < most {
 		var err error
 		if e.Value, err = r.rows.Next(); err != nil {
 			failed, ok := errors.AsType[*rows.FailedRecord](err)
@@ -238,8 +243,10 @@ func (r *reader) leave(f *file, cause error) (err error) {
 			what += ". If it is still being copied, run `holdfast resume` when it is complete"
 		}
 		err = r.gap(f.id, gapDamaged, what)
-	case !errors.Is(cause, io.EOF):
+	case errors.As(cause, new(*rows.Mismatch)):
 		err = &source.UnreadableError{Reason: f.url + " does not fit the format: " + strings.TrimPrefix(cause.Error(), f.url+": ")}
+	case !errors.Is(cause, io.EOF): // the node lacks memory or disk space
+		err = fmt.Errorf("read %s: %w", f.url, cause)
 	}
 	if err != nil {
 		return err
@@ -291,5 +298,7 @@ func (r *reader) Close() error {
 		r.content.close()
 	}
 	r.rows, r.content = nil, nil
+	r.batches.Release()
+	r.decoding.Release()
 	return nil
 }

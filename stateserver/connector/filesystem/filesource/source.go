@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/fileformat"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -138,8 +139,9 @@ func (s *fileSource) DiscoverSplits(ctx context.Context, options source.Discover
 }
 
 // Open implements source.Source. It does no I/O, because checkpoints wait for it.
-func (s *fileSource) Open(_ context.Context, options source.OpenOptions) (source.Reader, error) {
+func (s *fileSource) Open(ctx context.Context, options source.OpenOptions) (source.Reader, error) {
 	r := &reader{fileSource: s, options: options, converter: s.times.Converter(), indexOf: map[uint32]int{}, changes: map[fileID]int{}}
+	r.batches, r.decoding = budget.NewBuffer(ctx), budget.NewBuffer(ctx)
 	for i, split := range options.Splits {
 		r.indexOf[split.Partition], r.offsets, r.ends = i, append(r.offsets, split.StartOffset), append(r.ends, -1)
 	}
