@@ -277,8 +277,8 @@ func (k *columnar) watch() *fetch.Ends { return fetch.NewEnds(k.kafka) }
 type columnarInput struct{ engine.Reader }
 
 // read implements cluster.
-func (k *columnar) read() (input, error) {
-	return columnarInput{fetch.NewReader(k.kafka, k.options, k.log)}, nil
+func (k *columnar) read(ctx context.Context) (input, error) {
+	return columnarInput{fetch.NewReader(ctx, k.kafka, k.options, k.log)}, nil
 }
 
 func (r columnarInput) assign(splits []source.Split) error {

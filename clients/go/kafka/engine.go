@@ -117,7 +117,7 @@ func newReadByLibrdkafka(s *Source, log *slog.Logger) (cluster, error) {
 	return &readByLibrdkafka{cluster: k, reader: r}, nil
 }
 
-func (k *readByLibrdkafka) read() (input, error) {
+func (k *readByLibrdkafka) read(context.Context) (input, error) {
 	r := k.reader
 	k.reader = nil
 	return columnarInput{r}, nil
@@ -193,7 +193,7 @@ type cluster interface {
 	// commit commits offsets for the group. Any goroutine may call it.
 	commit(splits []source.Split, positions []source.Position) error
 	// read begins to read nothing.
-	read() (input, error)
+	read(ctx context.Context) (input, error)
 	// watch is for the ends of splits. Any goroutine may use it.
 	watch() *fetch.Ends
 	// verdict says what an error of the others means.

@@ -36,8 +36,8 @@ type commit struct {
 	positions []source.Position
 }
 
-func newReader(c *client, splits []source.Split, commits bool) (*reader, error) {
-	in, err := c.cluster.read()
+func newReader(ctx context.Context, c *client, splits []source.Split, commits bool) (*reader, error) {
+	in, err := c.cluster.read(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -339,7 +339,7 @@ func (s *Source) Open(ctx context.Context, options source.OpenOptions) (source.R
 		c.close()
 		return nil, err
 	}
-	r, err := newReader(c, splits, options.CheckpointsEnabled && s.hasGroup() && s.properties[commitProperty] != "false")
+	r, err := newReader(ctx, c, splits, options.CheckpointsEnabled && s.hasGroup() && s.properties[commitProperty] != "false")
 	if err != nil {
 		c.close()
 		return nil, err

@@ -8,12 +8,17 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 )
 
-// decodedBytes ends a batch early, because rows can be far larger than their messages.
-const decodedBytes = 4 << 20
+const (
+	// decodedBytes ends a batch early, because rows can be far larger than their messages. Where memory is short, leastDecodedBytes may.
+	decodedBytes, leastDecodedBytes = 4 << 20, 64 << 10
+	// copies is about how many copies a node has of a batch.
+	copies = 3
+)
 
 type kafkaReader interface {
 	source.Reader
@@ -28,6 +33,9 @@ type reader struct {
 	decoder *messageformat.Decoder
 	splits  []source.Split
 	log     *slog.Logger
+	// memory is nil outside a node. large is set if the last poll of Kafka has had a large message or row.
+	memory *budget.Buffer
+	large  bool
 
 	// The last poll of Kafka, how many of its records are decoded, and the positions after those.
 	polled    source.Batch
@@ -54,12 +62,14 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 // Poll implements source.Reader, but waits for as long as the registry is away. Checkpoints do not depend on its return.
 func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	if r.done == r.polled.Len() {
+		r.shrink()
 		r.polled.Reset()
 		r.positions, r.done = r.kafkaReader.Positions(r.positions[:0]), 0
 		r.polledErr = r.kafkaReader.Poll(ctx, &r.polled, most)
 	}
+	mostBytes := int(r.memory.Fit(copies*leastDecodedBytes, copies*decodedBytes) / copies)
 	for start := b.Len(); r.done < r.polled.Len(); {
-		if b.Len()-start >= most || b.Len() > start && b.Bytes() >= decodedBytes {
+		if b.Len()-start >= most || b.Len() > start && b.Bytes() >= mostBytes {
 			return nil
 		}
 		err := r.decodeNext(ctx, b)
@@ -78,6 +88,15 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	return r.polledErr
 }
 
+// shrink gives back the memory of large messages, once all have been decoded.
+func (r *reader) shrink() {
+	if r.large && r.memory != nil {
+		r.polled, r.large = source.Batch{}, false
+		r.decoder.Shrink()
+		r.memory.Release()
+	}
+}
+
 // decodeNext moves the next record to the batch, unless it returns an error.
 func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	split := r.polled.Split(r.done)
@@ -90,6 +109,12 @@ func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	if e.Headers != nil {
 		m.KeySchema, m.ValueSchema = record.Header(messageformat.KeySchemaHeader), record.Header(messageformat.ValueSchemaHeader)
 	}
+	if size := len(e.Key) + len(e.Value); size >= budget.LargeRecord {
+		r.large = true
+		if err := r.memory.Await(2 * int64(min(size, rows.MaxRecord))); err != nil { // for the message and its row
+			return err
+		}
+	}
 	switch keep, err := r.decoder.Decode(ctx, &m); {
 	case keep:
 		// A sink that copies the headers must not name the schema of the message that was decoded.
@@ -101,6 +126,7 @@ func (r *reader) decodeNext(ctx context.Context, b *source.Batch) error {
 	case err != nil:
 		return fmt.Errorf("offset %d of %s[%d]: %w", record.Offset, record.Topic, record.Partition, err)
 	}
+	r.large = r.large || len(m.Value) >= budget.LargeRecord
 	r.positions[split].NextOffset, r.positions[split].LeaderEpoch = e.Offset+1, e.LeaderEpoch
 	r.done++
 	return nil

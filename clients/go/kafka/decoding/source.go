@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
 )
@@ -88,5 +89,5 @@ func (s rowSource) Open(ctx context.Context, options source.OpenOptions) (source
 	}
 	decoder := s.format.NewDecoder(s.env)
 	decoder.NoticeWith(options.Notice)
-	return &reader{kafkaReader: r.(kafkaReader), decoder: decoder, splits: slices.Clone(options.Splits), log: options.Logger}, nil
+	return &reader{kafkaReader: r.(kafkaReader), decoder: decoder, splits: slices.Clone(options.Splits), log: options.Logger, memory: budget.NewBuffer(ctx)}, nil
 }

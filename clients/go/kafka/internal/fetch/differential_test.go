@@ -49,7 +49,7 @@ func open(_ context.Context, rng *rand.Rand, servers []string, committed bool, s
 	if err != nil {
 		return nil, err
 	}
-	e := &opened{Reader: fetch.NewReader(k, o, slog.New(slog.DiscardHandler)), kafka: k, most: 1 << rng.IntN(12), bytes: 1 << rng.IntN(20)}
+	e := &opened{Reader: fetch.NewReader(context.Background(), k, o, slog.New(slog.DiscardHandler)), kafka: k, most: 1 << rng.IntN(12), bytes: 1 << rng.IntN(20)}
 	e.Add(splits)
 	return e, nil
 }

@@ -27,7 +27,7 @@ func TestReader_ReadsWhatWasWritten(t *testing.T) {
 		k.Produce(t.Context(), &kgo.Record{Topic: "in", Partition: int32(i % 4), Key: fmt.Appendf(nil, "k%d", i%100), Value: fmt.Appendf(nil, "v%d", i)}, nil)
 	}
 	require.NoError(t, k.Flush(t.Context()))
-	r := fetch.NewReader(k, fetch.Options{}, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	r := fetch.NewReader(t.Context(), k, fetch.Options{}, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	defer r.Close()
 	var splits []source.Split
 	for i := range 4 {

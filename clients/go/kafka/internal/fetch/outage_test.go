@@ -87,7 +87,7 @@ func outage(t *testing.T, all bool) {
 	write := func() {
 		require.NoError(t, writer.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr())
 	}
-	r := fetch.NewReader(k, fetch.Options{}, slog.New(slog.DiscardHandler))
+	r := fetch.NewReader(t.Context(), k, fetch.Options{}, slog.New(slog.DiscardHandler))
 	defer r.Close()
 	r.Add([]source.Split{{Topic: topic}})
 	var b source.Batch

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 )
 
 // Options configure a [Reader]. A zero field means Kafka's default.
@@ -51,6 +52,7 @@ type Reader struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	unpack  *unpacker
+	memory  *budget.Buffer // nil outside a node
 
 	current *answer // what Poll takes records from; nil: the next one
 	given   int     // records of current in this turn
@@ -61,15 +63,16 @@ type Reader struct {
 	byName     *kgo.Client // nil until a topic has no id
 	partitions []*partition
 	arrived    []*answer
-	heldBytes  int // of those that arrived and are not released
-	released   int // bytes of all answers so far
-	feeds      int // how often a partition got records
+	heldBytes  int     // of those that arrived and are not released
+	released   int     // bytes of all answers so far
+	feeds      int     // how often a partition got records
+	shrunk     float64 // the share of the configured sizes for which the node has no room
 
 	wake chan struct{} // has one when something may be fetched
 }
 
-// NewReader creates a reader on the connections of a client, which the caller still owns.
-func NewReader(client *kgo.Client, o Options, log *slog.Logger) *Reader {
+// NewReader creates a reader on the connections of a client, which the caller still owns. On a node, ctx has the memory budget.
+func NewReader(ctx context.Context, client *kgo.Client, o Options, log *slog.Logger) *Reader {
 	if o.MaxBytes == 0 {
 		o.MaxBytes = defaultMaxBytes
 	}
@@ -87,6 +90,7 @@ func NewReader(client *kgo.Client, o Options, log *slog.Logger) *Reader {
 		kafka: client, options: o, log: log, unpack: newUnpacker(int(client.OptValue(kgo.BrokerMaxReadBytes).(int32))), rows: make([]source.Row, rowsAtOnce),
 		ready: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 	}
+	r.memory, r.unpack.budget = budget.NewBuffer(ctx), budget.NewBuffer(ctx)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.running.Go(r.run)
 	return r
@@ -161,6 +165,7 @@ func (r *Reader) Done() bool {
 // [PartitionError]: the partition is tried again after a while, if Poll is called again. Records
 // that are in b then are good.
 func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) error {
+	maxBytes = r.pollBytes(maxBytes)
 	for b.Len() < most && b.Bytes() < maxBytes && ctx.Err() == nil {
 		if r.current == nil {
 			if r.current = r.next(ctx, b.Len() == 0); r.current == nil {
@@ -181,6 +186,7 @@ func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 			return a.p.failed(err)
 		}
 		if more && a.records.left == 0 && len(a.raw) > 0 && r.given >= turnRecords {
+			a.records.data = nil
 			r.mu.Lock()
 			r.current, r.arrived = nil, slices.Insert(r.arrived, 0, a) // before later answers of its partition
 			r.mu.Unlock()
@@ -230,7 +236,7 @@ func (r *Reader) choose() int {
 			oldest = i
 		}
 	}
-	if r.released-r.arrived[oldest].since > r.options.HeldBytes/4 {
+	if r.released-r.arrived[oldest].since > r.scaled(r.options.HeldBytes)/4 {
 		return oldest
 	}
 	return earliest

@@ -86,7 +86,7 @@ func (r *Reader) ask(q *question) {
 
 func (r *Reader) request(q *question) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(q.wait.Milliseconds()), r.options.MinBytes, r.options.MaxBytes
+	req.MaxWaitMillis, req.MinBytes = int32(q.wait.Milliseconds()), r.options.MinBytes
 	req.SessionID, req.SessionEpoch, req.Rack = 0, -1, r.options.Rack
 	if r.options.ReadCommitted {
 		req.IsolationLevel = 1
@@ -94,6 +94,7 @@ func (r *Reader) request(q *question) *kmsg.FetchRequest {
 	index, now := map[string]int{}, time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	req.MaxBytes = r.answerBytes()
 	for _, p := range q.parts {
 		if p.replica < 0 && now.Before(p.reconsider) {
 			req.Rack = "" // or the leader would name the replica again that failed

@@ -65,7 +65,7 @@ func (r *rig) write(partition, records int) {
 // open reads partitions from their beginnings.
 func (r *rig) open(o fetch.Options, partitions ...int) {
 	r.t.Helper()
-	r.reader = fetch.NewReader(connect(r.t, r.Cluster), o, slog.New(slog.DiscardHandler))
+	r.reader = fetch.NewReader(r.t.Context(), connect(r.t, r.Cluster), o, slog.New(slog.DiscardHandler))
 	r.t.Cleanup(r.reader.Close)
 	r.add(partitions...)
 }

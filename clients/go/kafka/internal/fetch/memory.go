@@ -1,0 +1,50 @@
+package fetch
+
+const (
+	// leastBytes is what a reader may hold however full its node is.
+	leastBytes = 1 << 20
+	// batchCopies is about how many copies a node has of what one poll appends.
+	batchCopies = 3
+)
+
+// fit sets the share of its configured sizes that a reader on a node may use now. The caller holds mu.
+func (r *Reader) fit() {
+	if r.memory == nil {
+		return
+	}
+	wanted := int64(r.options.HeldBytes) + (1+batchCopies)*int64(r.options.MaxBytes)
+	granted := r.memory.Fit(leastBytes, wanted)
+	r.shrunk = 1 - float64(granted)/float64(wanted)
+	// A broker sends a larger batch all the same. Whoever runs the reader hears if the node has no room for that batch.
+	_ = r.memory.Keep(max(int64(r.heldBytes)-granted, 0))
+}
+
+// scaled returns the part of a configured size that the reader may use. The caller holds mu.
+func (r *Reader) scaled(bytes int) int { return max(bytes-int(r.shrunk*float64(bytes)), 1) }
+
+// answerBytes returns the limit of one answer. Where memory is short, all brokers share it. The caller holds mu.
+func (r *Reader) answerBytes() int32 {
+	if r.shrunk == 0 {
+		return r.options.MaxBytes
+	}
+	leaders := map[int32]bool{}
+	for _, p := range r.partitions {
+		leaders[p.leader] = true
+	}
+	return int32(r.scaled(int(r.options.MaxBytes) / len(leaders)))
+}
+
+// pollBytes returns how much of maxBytes a poll may append. Between two record batches it gives back the memory of a large one.
+func (r *Reader) pollBytes(maxBytes int) int {
+	if r.memory == nil {
+		return maxBytes
+	}
+	if r.current == nil || r.current.records.left == 0 {
+		if r.unpack.shrink(); r.current != nil {
+			r.current.records.data = nil
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.scaled(maxBytes)
+}
