@@ -194,7 +194,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		cancel()
 		return nil, err
 	}
-	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.Connectors, s.tracer.Committed)
+	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.Connectors, s.tracer.Committed, cfg.Memory)
 	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Memory: cfg.Memory, Logger: s.log})
 	s.lead = leader.NewLeadership(store, driver.Config{
 		SessionTimeout: cfg.SessionTimeout, ReconnectGrace: cfg.ReconnectGrace, NodeSilence: 4 * cfg.StatusInterval, KeepState: cfg.KeepState,

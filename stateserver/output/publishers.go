@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/refcount"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -55,6 +56,7 @@ type Publishers struct {
 	publish     PublishFunc
 	committed   CommittedFunc
 	connectors  *connector.Table
+	memory      *budget.Budget
 	readers     refcount.Map[chan struct{}]
 	storages    refcount.Map[storage.Storage]
 
@@ -69,10 +71,12 @@ type publicationKey struct {
 }
 
 // NewPublishers creates the publishers of a process. do is nil outside of tests.
-func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, connectors *connector.Table, committed CommittedFunc) *Publishers {
+func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, connectors *connector.Table, committed CommittedFunc,
+	memory *budget.Budget,
+) *Publishers {
 	return &Publishers{
 		node: node, directories: directories, log: log, incarnation: incarnation, metrics: newPublishMetrics(), publish: do, committed: committed,
-		connectors: connectors, running: map[publicationKey]*publication{},
+		connectors: connectors, memory: memory, running: map[publicationKey]*publication{},
 		readers: refcount.New(func(chan struct{}) {}),
 		storages: refcount.New(func(st storage.Storage) {
 			_ = st.Close() // its files are committed
@@ -258,6 +262,8 @@ func (w *publication) publish(ctx context.Context, d coordinator.Publication) er
 	if w.p.publish != nil && !coordinator.Gathered(w.spec) {
 		return w.p.publish(ctx, d.SinkID, w.spec.GetTopics(), w)
 	}
+	ctx, memory := w.p.memory.Hold(ctx, w.key.job, budget.Publishers)
+	defer memory.Close()
 	return publish.Run(ctx, d.SinkID, target, w, policy, w.log)
 }
 

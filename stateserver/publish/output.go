@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/stamp"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/spool"
@@ -26,6 +27,7 @@ type Output struct {
 	DroppedFields uint64
 
 	from      Opener
+	memory    *budget.Buffer
 	kept      map[uint64][]byte
 	discarded map[uint64][]uint64
 	tolerance tolerance
@@ -67,6 +69,13 @@ func (o *Output) Records() (n uint64) {
 	}
 	return n
 }
+
+// leastRoom is the memory that a commit gets however full the node is.
+const leastRoom = 2 << 20
+
+// Room returns how many bytes of memory the target may use for the commit: what it wants, or less if the node's budget is short. A later call
+// replaces the earlier one.
+func (o *Output) Room(wanted int) int { return int(o.memory.Fit(leastRoom, int64(wanted))) }
 
 // Verify reads all units and checks their hashes. It is for targets that must not send any part of a damaged unit.
 func (o *Output) Verify(ctx context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/spool"
@@ -176,6 +177,8 @@ func (p *publisher) publish(ctx context.Context, s Sequence, f Found, due []Unit
 	last := units[n-1]
 	out := NewOutput(p.sink, units[:n])
 	out.discarded, out.tolerance, out.Last = s.Discarded, p.tolerance, s.Finished && last.ID == s.Units[len(s.Units)-1].ID && s.Border == 0
+	out.memory = budget.NewBuffer(ctx)
+	defer out.memory.Release()
 	if err := p.target.Commit(ctx, f, markerOf(last), out); err != nil {
 		p.culprit = cmp.Or(unitOf(err), p.culprit)
 		return err

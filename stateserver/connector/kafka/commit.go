@@ -97,7 +97,7 @@ func (p *target) produce(ctx context.Context, producer *producer, output *publis
 	out := newOutlet(ctx, producer, p.topics)
 	w := &window{
 		p: producer, out: out, topics: p.topics, encoder: &encoder{compressor: compressor},
-		limit: p.limit, most: p.c.settings.window,
+		limit: p.limit, most: output.Room(windowCopies*p.c.settings.window) / windowCopies,
 	}
 	defer w.release()
 	placing := kafkaconf.PlacingOf(p.c.settings.partitioner)

@@ -13,6 +13,9 @@ import (
 // the batches of many partitions.
 const windowBytes = 4 << 20
 
+// windowCopies is how many windows a commit holds: those on their way, and the open one before and after encoding.
+const windowCopies = windowsOnTheirWay + 2
+
 // window collects the records of a unit by partition, and hands them on as batches.
 type window struct {
 	p       *producer

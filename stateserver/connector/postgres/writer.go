@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime/debug"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -17,11 +16,14 @@ import (
 const (
 	// chunkBytes is about how much memory changes take before they are written, and changeBytes is the size of a change itself.
 	chunkBytes, changeBytes = 8 << 20, 128
+	// foldingBytes takes the place of chunkBytes with a key, because more changes fold better.
+	foldingBytes = 64 << 20
+	// chunkCopies is how many times its size a chunk needs with its statements.
+	chunkCopies = 3
 )
 
-// foldingBytes takes the place of chunkBytes with a key, because more changes fold better. A commit needs several times as much for its
-// statements, so a small node folds less.
-func foldingBytes() int { return int(min(max(debug.SetMemoryLimit(-1)/16, chunkBytes), 64<<20)) }
+// room returns the size of a chunk: the wanted one, or less if the node is short of memory.
+func (w *writer) room(wanted int) int { return w.out.Room(chunkCopies*wanted) / chunkCopies }
 
 // writer writes the rows of one commit.
 type writer struct {
@@ -114,7 +116,7 @@ func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 // row that fails, so it then undoes its work and reports false.
 func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	failure, err := w.underSavepoint(ctx, func() error {
-		limit := foldingBytes()
+		limit := w.room(foldingBytes)
 		w.reserve(limit / 2)
 		f := w.newFolding()
 		err := w.records(ctx, func(r record) error {
@@ -149,8 +151,9 @@ func (w *writer) reserve(size int) {
 func (w *writer) writeChunks(ctx context.Context, records func(context.Context, func(record) error) error) error {
 	size, limit, overhead := 0, chunkBytes, changeBytes+cellBytes*len(w.columns)
 	if len(w.key) > 0 && w.ordering == anyOrder {
-		limit = foldingBytes()
+		limit = foldingBytes
 	}
+	limit = w.room(limit)
 	chunk := make([]change, 0, min(int(w.out.Records()), limit/overhead/2))
 	w.reserve(limit / 4)
 	err := records(ctx, func(r record) error {

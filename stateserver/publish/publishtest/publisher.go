@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
@@ -27,6 +28,8 @@ type Publisher struct {
 	err    error
 	fenced atomic.Int64
 
+	memory *budget.Budget
+
 	mu     sync.Mutex
 	point  crashpoint.Point
 	nth    int
@@ -41,6 +44,8 @@ type Order struct {
 	Point  crashpoint.Point
 	Nth    int // from 1; 0 is 1
 	Pauses bool
+	// Memory is the budget of the publisher's node, if it has one.
+	Memory *budget.Budget
 }
 
 // Start starts a publisher that writes to Kafka.
@@ -67,7 +72,7 @@ func logger(t testing.TB) *slog.Logger { return slog.New(slog.NewTextHandler(t.O
 
 func newPublisher(t testing.TB, a *Assignment, o Order) *Publisher {
 	return &Publisher{
-		t: t, Sink: a, done: make(chan struct{}), point: o.Point, nth: max(o.Nth, 1), pauses: o.Pauses,
+		t: t, Sink: a, done: make(chan struct{}), point: o.Point, nth: max(o.Nth, 1), pauses: o.Pauses, memory: o.Memory,
 		met: map[crashpoint.Point]int{}, there: make(chan struct{}), goOn: make(chan struct{}),
 	}
 }
@@ -75,8 +80,10 @@ func newPublisher(t testing.TB, a *Assignment, o Order) *Publisher {
 func (p *Publisher) start(target publish.Target) *Publisher {
 	ctx, cancel := context.WithCancel(publish.WithHook(context.Background(), p.hook))
 	p.cancel = cancel
+	ctx, memory := p.memory.Hold(ctx, "job", budget.Publishers)
 	go func() {
 		defer close(p.done)
+		defer memory.Close()
 		defer target.Close()
 		p.err = publish.Run(ctx, p.Sink.log.ID, target, p.Sink, p.Sink.log.Policy, logger(p.t))
 	}()

@@ -21,7 +21,7 @@ const (
 	maxOpen = 64
 	// maxPartitions bounds the partitions of one commit.
 	maxPartitions = 50_000
-	// maxBuffered bounds the memory of all open files, and checkEvery is after how many bytes of rows that is checked.
+	// maxBuffered bounds the memory of all open files on a node that has room, and checkEvery is after how many bytes of rows that is checked.
 	maxBuffered, checkEvery = 48 << 20, 256 << 10
 )
 
@@ -178,7 +178,7 @@ func (s *staging) limitMemory() error {
 			most, largest = n, p.writer
 		}
 	}
-	if total > maxBuffered {
+	if total > int64(s.out.Room(maxBuffered)) {
 		return largest.Flush()
 	}
 	return nil
