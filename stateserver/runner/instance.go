@@ -146,6 +146,7 @@ var callKinds = [...]simplev1.CallKind{
 
 // Process implements rounds.Instance.
 func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
+	defer in.dropLarge()
 	in.packer.reset()
 	c := &simplev1.Call{Kind: callKinds[b.Kind], Argument: uint32(b.Argument), Records: in.records(b), Watermark: b.Watermark, ProcessingTime: b.ProcessingTime, Round: b.Round}
 	if b.Keyed {
@@ -169,6 +170,16 @@ func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
 		return err
 	}
 	return in.notOneEach()
+}
+
+// keptBytes is the most memory that an instance keeps for the values of its next call.
+const keptBytes = 2 << 20
+
+// dropLarge frees the memory of a large record right after its call, since the node's budget takes that memory back.
+func (in *instance) dropLarge() {
+	if cap(in.values.Data) > keptBytes {
+		in.values.Data = nil
+	}
 }
 
 // emitsOneEach reports whether the answer to a batch must have exactly one record for each of its records, in their order.

@@ -416,7 +416,9 @@ func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
 			return errCallTooLarge
 		}
 		row, err = Rows{}.Serialize(binary.LittleEndian.AppendUint64(row[:0], uint64(b.Task.Timestamp())), r)
-		out.Buf = statevalue.AppendElement(out.Buf, row)
+		if out.Buf = statevalue.AppendElement(out.Buf, row); len(row) > queueBytes {
+			row, out.Large = nil, true
+		}
 		return err
 	})
 }
@@ -443,7 +445,8 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 		if t := c.op.Time; t != nil {
 			b.Watermark, b.ProcessingTime = t.Watermark, c.op.Runtime.ProcessingTime()
 		}
-		if err := c.writeBatch(); err != nil {
+		err := c.writeBatch()
+		if clear(b.Rows); err != nil {
 			return 0, fmt.Errorf("sink %q: %w", c.op.UID, err)
 		}
 	}

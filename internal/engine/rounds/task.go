@@ -267,7 +267,7 @@ func (t *task) commit() error {
 		if _, err := o.W.Write(o.Buf); err != nil {
 			return err
 		}
-		o.Buf = o.Buf[:0]
+		o.Empty()
 	}
 	return nil
 }

@@ -80,6 +80,8 @@ func sourceFailure(err error) *failure {
 	}
 	var gap *source.OffsetOutOfRangeError
 	switch {
+	case errors.As(err, new(*budget.Excess)):
+		return userFailure(err)
 	case errors.As(err, &gap):
 		f.reason = holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE
 		f.metadata = map[string]string{

@@ -18,6 +18,15 @@ type Output struct {
 	Sink Sink
 	// Waits tells that a checkpoint is ready only when Sink is safe at its cut.
 	Waits bool
+	// Large is set if Buf has grown for a large record, so that its memory is not kept.
+	Large bool
+}
+
+// Empty empties the buffer after its bytes were written.
+func (o *Output) Empty() {
+	if o.Buf = o.Buf[:0]; o.Large {
+		o.Buf, o.Large = nil, false
+	}
 }
 
 // Sink is a writer that works in the background, as an attempt sees it.
@@ -64,7 +73,7 @@ func (d *directOutput) write() error {
 		if err := write(o.W, o.Buf); err != nil {
 			return err
 		}
-		o.Buf = o.Buf[:0]
+		o.Empty()
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/engine/replay"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -22,6 +23,8 @@ type poller struct {
 	full   chan *polled
 	empty  chan *polled
 	reader source.Reader
+	// memory is nil outside a node.
+	memory *budget.Buffer
 	// added are splits that the reader was not given yet.
 	mu    sync.Mutex
 	added []source.Split
@@ -64,6 +67,7 @@ type polled struct {
 func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	p := &poller{cancel: cancel, full: make(chan *polled), empty: make(chan *polled, 2)}
+	ctx, p.memory = a.slot.cfg.Memory.Hold(ctx, a.slot.cfg.JobID, budget.Readers)
 	p.empty <- &polled{}
 	p.empty <- &polled{}
 	options := source.OpenOptions{
@@ -88,6 +92,7 @@ func (p *poller) run(ctx context.Context, src source.Source, options source.Open
 	// The reader is not closed before the attempt is over, because it may be
 	// asked to commit until then.
 	defer func() {
+		p.memory.Close() // other readers may have to finish before the attempt does
 		<-ctx.Done()
 		if p.reader != nil {
 			closeReader(p.reader, options.Logger)
@@ -143,9 +148,13 @@ func (p *poller) poll(ctx context.Context, reader source.Reader, ends []source.P
 			b.err = reader.Poll(ctx, &b.batch, limit)
 			b.ends = reader.Positions(b.ends[:0])
 			p.dropRepeats(b)
-			if p.stateful || !slices.Equal(b.ends, ends) { // state may change without a record
+			if p.stateful || !slices.Equal(b.ends, ends) || p.memory.Err() != nil { // state may change without a record
 				break
 			}
+		}
+		if err := p.charge(&b.batch); err != nil {
+			p.deliver(ctx, &polled{err: err})
+			return
 		}
 		ends = append(ends[:0], b.ends...)
 		b.state, b.notices, p.notices = p.state(), p.notices, nil
@@ -154,9 +163,11 @@ func (p *poller) poll(ctx context.Context, reader source.Reader, ends []source.P
 		}
 		p.keepPace(ctx, &b.batch, limit)
 		records, polledAt = b.batch.Len(), time.Now()
-		if !p.deliver(ctx, b) || b.err != nil {
+		failed := b.err != nil
+		if !p.deliver(ctx, b) || failed {
 			return
 		}
+		p.awaitLargeRecords(ctx)
 	}
 }
 
