@@ -105,6 +105,9 @@ func (u *Buffer) Await(bytes int64) error {
 			return err
 		}
 	}
+	if h.hasTurn {
+		p.progress++
+	}
 	h.change(0, more)
 	u.awaited = bytes
 	return nil
@@ -166,10 +169,7 @@ func (h *holder) change(fitted, awaited int64) {
 			p.awaited += awaited
 		}
 	}
-	if !h.hasTurn {
-		return
-	}
-	if p.progress++; h.awaited == 0 {
+	if h.hasTurn && h.awaited == 0 {
 		h.hasTurn = false
 		<-p.turn
 	}

@@ -11,7 +11,7 @@ const (
 	// messageBytes and valueBytes are about what dynamicpb takes for a message and for any other value.
 	messageBytes, valueBytes = 500, 50
 	// harmless is the size up to which no payload can take much memory.
-	harmless = 8 << 10
+	harmless = 64 << 10
 )
 
 // Footprint returns about how much memory Decode takes for a payload. It is 0 for a small payload, and for one that Decode rejects for its size.

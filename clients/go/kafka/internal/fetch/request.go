@@ -95,6 +95,7 @@ func (r *Reader) request(q *question) *kmsg.FetchRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	req.MaxBytes = r.answerBytes()
+	req.MinBytes = min(req.MinBytes, req.MaxBytes)
 	for _, p := range q.parts {
 		if p.replica < 0 && now.Before(p.reconsider) {
 			req.Rack = "" // or the leader would name the replica again that failed
