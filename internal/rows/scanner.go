@@ -89,6 +89,18 @@ func (s *Scanner) Next() bool {
 	return s.separator() && (s.closing == ']' || s.name()) && s.value()
 }
 
+// NextLabelled is Next for an object whose next field is likely to begin with a Label. If it does, labelled is true, and Name and Key are not set.
+func (s *Scanner) NextLabelled(label []byte) (ok, labelled bool) {
+	if !s.separator() {
+		return false, false
+	}
+	if len(label) == 0 || !bytes.HasPrefix(s.text[s.next:], label) {
+		return s.name() && s.value(), false
+	}
+	s.next += len(label)
+	return s.value(), true
+}
+
 func (s *Scanner) fail(err error) bool {
 	s.Err, s.closing = err, 0
 	return false

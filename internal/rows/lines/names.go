@@ -53,10 +53,18 @@ func newSpeller(fields rows.Columns, constants rows.Constants) *speller {
 	return &speller{fields: fields, constants: constants, names: map[string]*name{}, inner: map[*rows.Type]*speller{}}
 }
 
-// after returns the entry of a name that follows another one.
-func (p *speller) after(last *name, text []byte) *name {
-	if last.next == nil || last.next.text != string(text) {
-		last.next = p.lookUp(text)
+// advance moves to the field after the one with a name, and returns the entry of its name, or nil at the end of the object.
+func (p *speller) advance(s *rows.Scanner, last *name) *name {
+	var expected []byte
+	if last.next != nil {
+		expected = last.next.label
+	}
+	ok, labelled := s.NextLabelled(expected)
+	if !ok {
+		return nil
+	}
+	if !labelled {
+		last.next = p.lookUp(s.Name)
 	}
 	return last.next
 }
@@ -88,9 +96,9 @@ func (p *speller) spell(object []byte) (_ []byte, changed bool, err error) {
 		p.names, p.nameBytes, p.start = map[string]*name{}, 0, name{}
 	}
 	changed = len(p.constants) > 0
-	n, s := &p.start, rows.Fields(object)
-	for err == nil && s.Next() {
-		if n = p.after(n, s.Name); n.seen == p.objects || len(p.names) > maxNames {
+	s := rows.Fields(object)
+	for n := p.advance(&s, &p.start); n != nil && err == nil; n = p.advance(&s, n) {
+		if n.seen == p.objects || len(p.names) > maxNames {
 			return nil, false, cmp.Or(p.checker.Check(object), errTooManyFields) // the checker names the duplicate
 		}
 		n.seen = p.objects
@@ -112,8 +120,8 @@ func (p *speller) spell(object []byte) (_ []byte, changed bool, err error) {
 // rewrite returns the new form of the object that spell has just seen.
 func (p *speller) rewrite(object []byte) (row []byte, err error) {
 	row, p.lacking = append(p.row[:0], '{'), append(p.lacking[:0], p.constants...)
-	for n, s := &p.start, rows.Fields(object); s.Next(); row = append(row, ',') {
-		n = p.after(n, s.Name)
+	s := rows.Fields(object)
+	for n := p.advance(&s, &p.start); n != nil; n = p.advance(&s, n) {
 		label := n.label
 		if n.exact != nil && n.exact.seen != p.objects {
 			if n.exact.taken == p.objects {
@@ -127,6 +135,7 @@ func (p *speller) rewrite(object []byte) (row []byte, err error) {
 		if row, _, err = p.appendValue(append(row, label...), s.Value, n.within); err != nil {
 			return row, err
 		}
+		row = append(row, ',')
 	}
 	return p.lacking.AddTo(rows.Close(row, '}'))
 }
