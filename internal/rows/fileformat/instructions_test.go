@@ -42,7 +42,11 @@ func TestInstructions_ReadParquet(t *testing.T) { countReading(t, "parquet"+orde
 
 func TestInstructions_ReadJSONForAClass(t *testing.T) { countReading(t, "json") }
 
-func TestInstructions_WriteCSV(t *testing.T) {
-	w, row := sink(t, "csv"+orderColumns, io.Discard), []byte(orders(1)[0])
+func countWriting(t *testing.T, name string) {
+	w, row := sink(t, name+orderColumns, io.Discard), []byte(orders(1)[0])
 	countRows(t, func() error { return w.Write(row) })
 }
+
+func TestInstructions_WriteCSV(t *testing.T)     { countWriting(t, "csv") }
+func TestInstructions_WriteJSON(t *testing.T)    { countWriting(t, "json") }
+func TestInstructions_WriteParquet(t *testing.T) { countWriting(t, "parquet") }
