@@ -13,6 +13,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/mutants"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
@@ -230,20 +232,25 @@ func TestForSink_NamesTheMistake(t *testing.T) {
 }
 
 // fuzz checks that any file gives valid rows or errors without a panic, and the same ones after resuming.
-func fuzz(f *testing.F, name, options string) {
+func fuzz(f *testing.F, name, options string, count int, seeds [][]byte) {
 	columns, golden := rowstest.Golden(f)
-	f.Add(write(f, name+options+"&columns="+columns, golden))
-	formats := []rows.FileFormat{source(f, name), source(f, name+"&columns="+columns), source(f, name+"&columns=a DOUBLE, b TIMESTAMP"), source(f, "text")}
-	f.Fuzz(func(t *testing.T, data []byte) {
+	seeds = append(seeds, write(f, name+options+"&columns="+columns, golden))
+	formats := []rows.FileFormat{source(f, name), source(f, name+"&columns="+columns), source(f, name+"&columns=a DOUBLE, b TIMESTAMP"), source(f, "text"), source(f, name)}
+	require.NoError(f, SetRowType(formats[4], columns))
+	dir := f.TempDir()
+	mutants.Fuzz(f, seeds, count, func(t *testing.T, data []byte) {
+		in := file(data)
+		_, in.Memory = budget.New("n", 256<<20).Hold(t.Context(), "job", budget.Readers)
+		in.TempDir = dir
 		for _, format := range formats {
-			whole, _ := readSome(format, file(data), nil, 20)
+			whole, _ := readSome(format, in, nil, 20)
 			for _, row := range whole {
 				if strings.Contains(row, "panicked") || row[0] != '*' && (!json.Valid([]byte(row)) || !utf8.ValidString(row)) {
 					t.Fatalf("got %q", row)
 				}
 			}
-			if first, position := readSome(format, file(data), nil, 1); position != nil && !strings.HasPrefix(whole[len(whole)-1], "*rows.DamagedFile") {
-				rest, _ := readSome(format, file(data), position, 19)
+			if first, position := readSome(format, in, nil, 1); position != nil && !strings.HasPrefix(whole[len(whole)-1], "*rows.DamagedFile") {
+				rest, _ := readSome(format, in, position, 19)
 				rowstest.Equal(t, "resumed", append(first, rest...), whole)
 			}
 		}

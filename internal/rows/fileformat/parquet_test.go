@@ -103,8 +103,9 @@ func TestPublic_Parquet(t *testing.T) {
 func FuzzParquet(f *testing.F) {
 	// The files of other writers have more encodings, and no checksums to stop the fuzzer.
 	small := write(f, "parquet&columns=a INT, c MAP<STRING, ARRAY<BOOLEAN>>", []string{`{"a":1,"c":{"x":[true,null],"xy":[]}}`, `{}`, `{"a":-70}`, `{"a":9}`})
+	var seeds [][]byte
 	for _, path := range rowstest.Python(f, "testdata/rewrite.py", save(f, "seed", small)) {
-		f.Add(load(f, path))
+		seeds = append(seeds, load(f, path))
 	}
-	fuzz(f, "parquet", "&parquet.compression=uncompressed")
+	fuzz(f, "parquet", "&parquet.compression=uncompressed", 5000, seeds)
 }

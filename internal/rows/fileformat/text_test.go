@@ -231,13 +231,13 @@ func TestPublic_CSV(t *testing.T) {
 }
 
 func fuzzText(f *testing.F, name string) {
+	var seeds [][]byte
 	for _, c := range savedFiles {
 		if nameOf(c[0]) == name {
-			f.Add([]byte(c[1]))
+			seeds = append(seeds, []byte(c[1]))
 		}
 	}
-	f.Add(write(f, name+"&compression=gzip", []string{oneX}))
-	fuzz(f, name, "")
+	fuzz(f, name, "", 1000, append(seeds, write(f, name+"&compression=gzip", []string{oneX}), write(f, name+"&compression=zstd", []string{oneX})))
 }
 
 func FuzzCSV(f *testing.F)       { fuzzText(f, "csv") }

@@ -102,23 +102,27 @@ func TestPublic_Avro(t *testing.T) {
 func FuzzAvro(f *testing.F) {
 	r, golden := goldenAvro(f)
 	e := encoder(f, r)
+	var seeds [][]byte
 	for _, row := range golden {
-		f.Add([]byte(row))
-		f.Add(unhex(f, encode(e, row))[5:])
+		seeds = append(seeds, []byte(row), unhex(f, encode(e, row))[5:])
 	}
-	fuzz(f, decoder(f, r), "0000000002", e)
+	fuzz(f, decoder(f, r), "0000000002", e, seeds...)
+}
+
+const plainOrder = `{"id":123456,"customer":"customer-4711","product":"p17","country":"DE","quantity":3,"amount":"1234.50",` +
+	`"weight":12.25,"paid":true,"at":"2026-03-29T01:30:00.123Z","note":"leave at the door"}`
+
+var orderSchemas = map[string]string{
+	"AVRO": `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"customer","type":"string"},{"name":"product","type":"string"},
+			{"name":"country","type":"string"},{"name":"quantity","type":"int"},{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}},
+			{"name":"weight","type":"double"},{"name":"paid","type":"boolean"},{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"note","type":["null","string"]}]}`,
+	"PROTOBUF": `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message Order { int64 id = 1; string customer = 2; string product = 3; string country = 4;
+			int32 quantity = 5; string amount = 6; double weight = 7; bool paid = 8; google.protobuf.Timestamp at = 9; optional string note = 10; }`,
 }
 
 func BenchmarkMessages(b *testing.B) {
-	row := []byte(`{"id":123456,"customer":"customer-4711","product":"p17","country":"DE","quantity":3,"amount":"1234.50",` +
-		`"weight":12.25,"paid":true,"at":"2026-03-29T01:30:00.123Z","note":"leave at the door"}`)
-	for schemaType, schema := range map[string]string{
-		"AVRO": `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"customer","type":"string"},{"name":"product","type":"string"},
-			{"name":"country","type":"string"},{"name":"quantity","type":"int"},{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}},
-			{"name":"weight","type":"double"},{"name":"paid","type":"boolean"},{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"note","type":["null","string"]}]}`,
-		"PROTOBUF": `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message Order { int64 id = 1; string customer = 2; string product = 3; string country = 4;
-			int32 quantity = 5; string amount = 6; double weight = 7; bool paid = 8; google.protobuf.Timestamp at = 9; optional string note = 10; }`,
-	} {
+	row := []byte(plainOrder)
+	for schemaType, schema := range orderSchemas {
 		r := registrytest.Start(b)
 		r.Register("t-value", schemaType, schema)
 		d, e := decoder(b, r), encoder(b, r)

@@ -158,11 +158,12 @@ func TestDebezium_MongoDBIsRefusedByName(t *testing.T) {
 }
 
 func FuzzDebezium(f *testing.F) {
-	f.Add([]byte(`{"op":"d","before":{"a":"__debezium_unavailable_value"},"source":{"ts_ms":1}}`))
-	f.Add([]byte(`{"schema":{"fields":[{"field":"after","type":"map","values":{"name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}}},` +
+	var seeds [][]byte
+	seeds = append(seeds, []byte(`{"op":"d","before":{"a":"__debezium_unavailable_value"},"source":{"ts_ms":1}}`))
+	seeds = append(seeds, []byte(`{"schema":{"fields":[{"field":"after","type":"map","values":{"name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}}},`+
 		`{"field":"b","type":"array","items":{"name":"io.debezium.time.Time"}}]},"payload":{"op":"c","after":{"a":"+x4="},"b":[1]}}`))
-	f.Add([]byte(`{"schema":{"fields":[{"field":"after","fields":[{"field":"a","name":"io.debezium.data.Bits","parameters":{"length":"9"}},` +
-		`{"field":"b","name":"io.debezium.time.StructuredDuration"},{"field":"c","name":"io.debezium.time.IsoDate"}]}]},` +
+	seeds = append(seeds, []byte(`{"schema":{"fields":[{"field":"after","fields":[{"field":"a","name":"io.debezium.data.Bits","parameters":{"length":"9"}},`+
+		`{"field":"b","name":"io.debezium.time.StructuredDuration"},{"field":"c","name":"io.debezium.time.IsoDate"}]}]},`+
 		`"payload":{"op":"c","after":{"a":"BQ==","b":{"nanos":-1},"c":"1Z"}}}`))
-	fuzz(f, decoder(f, nil, "format=debezium-json", "debezium.text-forms=true"), "", nil)
+	fuzz(f, decoder(f, nil, "format=debezium-json", "debezium.text-forms=true"), "", nil, seeds...)
 }

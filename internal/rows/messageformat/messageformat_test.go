@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/holdfast-io/holdfast/internal/mutants"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
@@ -140,14 +141,35 @@ func throughConfluent(t *testing.T, r *registrytest.Registry, e *Encoder, schema
 	rowstest.Equal(t, "written with a header", got[2], all)
 }
 
-func fuzz(f *testing.F, d *Decoder, prefix string, e *Encoder) {
-	f.Fuzz(func(t *testing.T, data []byte) {
+func fuzz(f *testing.F, d *Decoder, prefix string, e *Encoder, seeds ...[]byte) {
+	mutants.Fuzz(f, seeds, 30_000, func(t *testing.T, data []byte) {
 		got := decodeMessage(t, d, Message{Value: append(unhex(t, prefix), data...)})
 		if !strings.HasPrefix(got, "rejected") && got != "left out" && (!json.Valid([]byte(got)) || !utf8.ValidString(got)) {
 			t.Fatalf("got %q", got)
 		}
 		if e != nil && strings.Contains(encode(e, string(data)), "cannot be used") {
 			t.Fatal(encode(e, string(data)))
+		}
+	})
+}
+
+// The input is a message whose prefix names its schema, or a header that does, and then the message.
+func FuzzFraming(f *testing.F) {
+	r := registrytest.Start(f)
+	r.Register("a", "AVRO", `{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}`)
+	r.Register("p", "PROTOBUF", `syntax = "proto3"; message A { map<int32, A> m = 1; message B { int32 b = 1; } } message C { string c = 1; }`)
+	r.Register("j", "JSON", `{}`)
+	var seeds [][]byte
+	for _, message := range []string{"000000000102", "0000000002" + "040000" + "0801", "0000000002" + "0202" + "0a0161", "00000000037b7d", "01abcdef0000004000800000000000000102"} {
+		seeds = append(seeds, unhex(f, message))
+	}
+	d := decoder(f, r, "key.format=registry")
+	mutants.Fuzz(f, seeds, 3000, func(t *testing.T, data []byte) {
+		half := len(data) * 3 / 4
+		for _, m := range []Message{{Key: data, Value: data}, {ValueSchema: data[:half], Value: data[half:]}} {
+			if got := decodeMessage(t, d, m); !strings.HasPrefix(got, "rejected") && (!json.Valid([]byte(got)) || !utf8.ValidString(got)) {
+				t.Fatalf("got %q", got)
+			}
 		}
 	})
 }

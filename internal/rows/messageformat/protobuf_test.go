@@ -54,7 +54,5 @@ func FuzzProtobuf(f *testing.F) {
 	r := registrytest.Start(f)
 	r.Register("t-value", "PROTOBUF", load(f, "order.proto"))
 	e := encoder(f, r, "registry.message=shop.Shop.Order")
-	f.Add([]byte(fullOrder))
-	f.Add(unhex(f, encode(e, fullOrder))[5:])
-	fuzz(f, decoder(f, r), "0000000001", e)
+	fuzz(f, decoder(f, r), "0000000001", e, []byte(fullOrder), unhex(f, encode(e, fullOrder))[5:])
 }
