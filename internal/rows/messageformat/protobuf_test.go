@@ -50,6 +50,12 @@ func TestProtobuf_FollowsReferences(t *testing.T) {
 	expect(t, decode(t, decoder(t, r), "00000000020202"), "rejected", "indexes")
 }
 
+func TestProtobuf_MapKeyOfTwoWireTypesFailsAlone(t *testing.T) {
+	r := registrytest.Start(t)
+	r.Register("t-value", "PROTOBUF", `syntax = "proto3"; message A { map<int32, string> m = 1; }`)
+	expect(t, decode(t, decoder(t, r), "0000000001"+"00"+"0a04"+"0802"+"0a00"), "rejected", "not a valid A")
+}
+
 func FuzzProtobuf(f *testing.F) {
 	r := registrytest.Start(f)
 	r.Register("t-value", "PROTOBUF", load(f, "order.proto"))

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,10 +26,20 @@ func (s *Schema) Decode(dst, payload []byte) ([]byte, error) {
 		return dst, err
 	}
 	m := dynamicpb.NewMessage(descriptor)
-	if err := (proto.UnmarshalOptions{RecursionLimit: rows.MaxDepth, DiscardUnknown: true}).Unmarshal(payload, m); err != nil {
+	if err := unmarshal(payload, m); err != nil {
 		return dst, rows.Reject("the message is not a valid %s: %v", descriptor.FullName(), err)
 	}
 	return appendMessage(dst, m)
+}
+
+// unmarshal turns the library's panic into an error: it panics if a map entry repeats its key with another wire type.
+func unmarshal(payload []byte, m proto.Message) (err error) {
+	defer func() {
+		if recover() != nil {
+			err = errors.New("a field has the wrong wire type")
+		}
+	}()
+	return proto.UnmarshalOptions{RecursionLimit: rows.MaxDepth, DiscardUnknown: true}.Unmarshal(payload, m)
 }
 
 // indexed returns the type that the indexes name, or nil, and the bytes after them. No indexes mean the first type.
