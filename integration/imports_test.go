@@ -60,7 +60,7 @@ const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
 	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "jsoncodec", "rowcodec",
-	"statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "waiting", "provisional", "window",
+	"statecodec", "edgecodec", "aggregate", "workingcopy", "reading", "slot", "chain", "state", "waiting", "provisional", "window",
 	"through", "job", "rounds", "faketest",
 }
 

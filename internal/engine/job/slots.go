@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/reading"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -17,7 +18,7 @@ import (
 // runSlots runs every slot until the job ends. The job needs so many streams for these operators, or 0: the node does not say.
 func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, nodes []*chain.Node, r *reporter, streams int) error {
 	cfg := slot.Config{
-		Dial: e.dial, Addresses: r.addresses, JobID: r.jobID, ProcessID: e.ProcessID, Convoy: new(slot.Convoy), Process: e.process(), LogLines: e.LogLines,
+		Dial: e.dial, Addresses: r.addresses, JobID: r.jobID, ProcessID: e.ProcessID, Convoy: new(reading.Convoy), Process: e.process(), LogLines: e.LogLines,
 		ClientName: "holdfast-go", Version: version.Version, Logger: e.Log, WorkingCopyBytes: e.CopyBytes, FlushDelay: e.FlushDelay,
 		Sources: map[string]source.Source{}, Busy: r.busy, LooksAtSizes: r.looksAtSizes, TaskSlots: uint32(e.Slots), Began: e.health.began, Failed: e.health.failed,
 	}

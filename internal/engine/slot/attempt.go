@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/engine/clock"
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
+	"github.com/holdfast-io/holdfast/internal/engine/reading"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -41,6 +42,8 @@ type attempt struct {
 
 	// Input comes from the splits of a source, or on edges from other subtasks. at is the next record of the edges.
 	poller *poller
+	// opened is set once the poller has opened the source.
+	opened reading.OpenSource
 	read   readPositions
 	source sourceState
 	inputs *inputs
@@ -48,7 +51,7 @@ type attempt struct {
 	at     inputPlace
 	// origins names the splits that the current batch comes from, and originals has records that were read from there again.
 	origins   origins
-	originals originals
+	originals reading.Originals
 	show      func(source.Record) (key, value any)
 	original  func(source.Record) source.Record
 
@@ -255,7 +258,7 @@ func (a *attempt) loop(ctx context.Context) error {
 		default: // nothing to do for now
 			a.published.send()
 			if a.batches() != nil { // who takes no records does not learn that there are none
-				a.time.source.starved = a.poller.usable
+				a.time.source.starved = a.opened.Connector() != nil
 			}
 			a.time.source.tell(false)
 		}

@@ -67,7 +67,7 @@ func (a *attempt) cut(b *barrier) error {
 	}
 	a.store.Seal()
 	a.flusher.reset()
-	b.positions, b.ends, b.totals, b.output = slices.Clone(a.read.positions), a.poller.highWatermarks(), a.totals.now(), a.direct.mark(b.endsJob())
+	b.positions, b.ends, b.totals, b.output = slices.Clone(a.read.positions), a.opened.HighWatermarks(), a.totals.now(), a.direct.mark(b.endsJob())
 	a.barriers.enter(b, sealed)
 	crashpoint.Hit(crashpoint.Sealed)
 	passed := &holdfastv1.BarrierPassed{FencingToken: a.link.token, CheckpointId: n, EndedThroughMs: a.time.endedThrough()}
@@ -119,7 +119,7 @@ func (a *attempt) aborted(n uint64) {
 func (a *attempt) decided(n uint64) {
 	if b := a.barriers.complete(n); b != nil {
 		a.reports.covered = true
-		a.poller.commitForDisplay(b.positions)
+		a.opened.CommitForDisplay(b.positions)
 	}
 }
 
@@ -135,7 +135,7 @@ func (a *attempt) finish() error {
 	seq := a.link.lastSeq + 1
 	a.link.push(frame{seq: seq, message: &holdfastv1.OperatorMessage{
 		Message: &holdfastv1.OperatorMessage_Finished{Finished: &holdfastv1.Finished{
-			Seq: seq, Positions: a.read.proto(a.read.positions, a.poller.highWatermarks()), OperatorStates: operator.states, Totals: a.totals.now(),
+			Seq: seq, Positions: a.read.proto(a.read.positions, a.opened.HighWatermarks()), OperatorStates: operator.states, Totals: a.totals.now(),
 		}},
 	}})
 	return nil

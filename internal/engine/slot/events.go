@@ -117,7 +117,7 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 		return a.published.acknowledge(m.SinkAck.GetThroughOutputSeq())
 	case *holdfastv1.HostMessage_CheckpointComplete:
 		crashpoint.Hit(crashpoint.CompleteReceived)
-		a.poller.setCreatedTopics(m.CheckpointComplete.GetCreatedTopicIds())
+		a.opened.SetCreatedTopics(m.CheckpointComplete.GetCreatedTopicIds())
 		a.decided(m.CheckpointComplete.GetCheckpointId())
 	case *holdfastv1.HostMessage_CheckpointAborted:
 		a.aborted(m.CheckpointAborted.GetCheckpointId())

@@ -62,10 +62,7 @@ type inputPlace struct {
 
 // startInputs is startPoller for a chain whose records come from other subtasks.
 func startInputs(ctx context.Context, a *attempt) *poller {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	p := &poller{cancel: cancel, full: make(chan *polled), empty: make(chan *polled, 2)}
-	p.empty <- &polled{}
-	p.empty <- &polled{}
+	p, ctx := newPoller(ctx)
 	index := map[uint32]int{}
 	for i, e := range a.assign.GetInputs() {
 		index[e.GetId()] = i
@@ -77,19 +74,13 @@ func startInputs(ctx context.Context, a *attempt) *poller {
 // feed makes batches of inputs, one ahead of the processing. The split of a record is the index of its edge.
 func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 	var room columnRoom
-	for {
-		var b *polled
-		select {
-		case b = <-p.empty:
-		case <-ctx.Done():
-			return
-		}
+	for b := p.takeEmpty(ctx); b != nil; b = p.takeEmpty(ctx) {
 		next := from.next(ctx)
 		if next == nil {
 			return
 		}
 		m := next.GetInput()
-		b.batch.Reset()
+		b.Batch.Reset()
 		if b.watermark = next.GetWatermark(); b.watermark != nil {
 			if !p.deliver(ctx, b) {
 				return
@@ -100,15 +91,15 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 		if n := len(m.GetBatch().GetKeyLengths()); n > 0 {
 			edge, known := index[m.GetEdgeId()]
 			if !known {
-				b.err = fmt.Errorf("the host sent records of the edge %d, which the subtask does not have", m.GetEdgeId())
+				b.Err = fmt.Errorf("the host sent records of the edge %d, which the subtask does not have", m.GetEdgeId())
 			} else {
-				b.origins, b.err = room.fill(&b.batch, m.GetBatch(), edge)
+				b.origins, b.Err = room.fill(&b.Batch, m.GetBatch(), edge)
 			}
 		}
-		if b.err == nil && m.GetLast() {
-			b.err = io.EOF
+		if b.Err == nil && m.GetLast() {
+			b.Err = io.EOF
 		}
-		if !p.deliver(ctx, b) || b.err != nil {
+		if !p.deliver(ctx, b) {
 			return
 		}
 	}

@@ -65,29 +65,6 @@ func (m *memoryShare) shrinkWhileIdle() time.Duration {
 	return idleShrink
 }
 
-// recordCopies is about how many copies of a record a node makes on the way from its reader to the program.
-const recordCopies = 3
-
-// charge awaits the memory for the largest record of a batch. It fails if the job does not fit into the node.
-func (p *poller) charge(b *source.Batch) error {
-	if p.memory == nil {
-		return nil
-	}
-	largest := 0
-	if b.Bytes() >= budget.LargeRecord {
-		for i := range b.Len() {
-			largest = max(largest, len(b.Key(i))+len(b.Value(i)))
-		}
-	}
-	if largest < budget.LargeRecord {
-		largest = 0
-	}
-	if err := p.memory.Err(); err != nil {
-		return err
-	}
-	return p.memory.Await(recordCopies * int64(largest))
-}
-
 // awaitLargeRecords reads no further ahead while the node has granted memory for a large record, and frees the batch once it is processed.
 func (p *poller) awaitLargeRecords(ctx context.Context) {
 	if !p.memory.HoldsRecord() {
@@ -96,7 +73,7 @@ func (p *poller) awaitLargeRecords(ctx context.Context) {
 	for range cap(p.empty) {
 		select {
 		case b := <-p.empty:
-			b.batch = source.Batch{}
+			b.Batch = source.Batch{}
 			defer p.giveBack(b)
 		case <-ctx.Done():
 			return

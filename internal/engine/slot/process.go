@@ -15,7 +15,7 @@ const slowBatch = 100 * time.Millisecond
 // handlePolled processes what the poller delivered.
 func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	if p.opened {
-		return a.opened(p)
+		return a.sourceOpened(p)
 	}
 	a.time.source.starved, a.time.source.starvedAt = false, time.Time{}
 	if p.watermark != nil {
@@ -24,13 +24,13 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 		return a.time.pass(ctx)
 	}
 	if len(a.edges) > 0 {
-		if p.err != nil && !errors.Is(p.err, io.EOF) {
-			return internalFailure(p.err)
+		if p.Err != nil && !errors.Is(p.Err, io.EOF) {
+			return internalFailure(p.Err)
 		}
 		a.at, a.origins = inputPlace{seq: p.input}, p.origins
 	}
-	a.beginSourceBatch(&p.batch)
-	if err := a.processBatch(ctx, &p.batch); err != nil {
+	a.beginSourceBatch(&p.Batch)
+	if err := a.processBatch(ctx, &p.Batch); err != nil {
 		return err
 	}
 	if len(a.edges) > 0 {
@@ -40,12 +40,12 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 		a.slot.session.progress.take(nil)
 		a.slot.session.beat(a.link.gen)
 	}
-	a.read.advance(p.ends)
+	a.read.advance(p.Ends)
 	a.slot.session.progress.reached(a.processed, a.read.positions)
 	if err := a.endSourceBatch(p); err != nil {
 		return err
 	}
-	err := p.err
+	err := p.Err
 	a.poller.giveBack(p)
 	a.time.source.tell(false)
 	a.sendSoon()
@@ -62,17 +62,17 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	return nil
 }
 
-// opened learns where the splits without a start offset begin (rule 4.3), and which
+// sourceOpened learns where the splits without a start offset begin (rule 4.3), and which
 // topics they are of.
-func (a *attempt) opened(p *polled) error {
-	a.poller.usable = true
-	copy(a.read.positions, p.ends)
-	a.read.unresolved, a.source.elements = false, p.state
-	a.slot.session.progress.begin(a.id, a.poller.reader, a.read.splits)
+func (a *attempt) sourceOpened(p *polled) error {
+	a.opened = a.poller.reader.OpenSource()
+	copy(a.read.positions, p.Ends)
+	a.read.unresolved, a.source.elements = false, p.State
+	a.slot.session.progress.begin(a.id, a.opened.Connector(), a.read.splits)
 	a.slot.session.progress.reached(0, a.read.positions)
 	if a.assign.GetRestoredCheckpointId() != 0 {
 		// They are the positions of a decided checkpoint (rule 6.7).
-		a.poller.commitForDisplay(a.read.positions)
+		a.opened.CommitForDisplay(a.read.positions)
 	}
 	return a.cutAwaited()
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
+	"github.com/holdfast-io/holdfast/internal/engine/reading"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -66,7 +67,7 @@ type Config struct {
 	// BatchRecords is the most that one poll takes.
 	BatchRecords int
 	// Convoy is shared by the slots of a process. It may be nil.
-	Convoy *Convoy
+	Convoy *reading.Convoy
 }
 
 // WithDefaults returns the configuration with defaults in place of zero fields.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
@@ -13,20 +12,6 @@ import (
 
 // SourceStateName is the name of the operator state of a source.Stateful.
 const SourceStateName = "source-state"
-
-// A batch of a stateful source delays checkpoints, so it should take less than pollTime. leastPoll is the lowest limit on its records.
-const pollTime, leastPoll = time.Second, 16
-
-// nextLimit returns the limit for the next poll, after a batch has waited for the job to take it. That wait includes back-pressure.
-func nextLimit(limit, records, most int, waited time.Duration) int {
-	switch {
-	case waited > pollTime:
-		limit = int(time.Duration(limit) * pollTime / 2 / waited)
-	case waited < pollTime/4 && records >= limit:
-		limit *= 2
-	}
-	return min(max(limit, leastPoll), most)
-}
 
 // sourceState is the state of a stateful source after its last processed batch.
 type sourceState struct {
@@ -80,17 +65,17 @@ func (a *attempt) beginSourceBatch(b *source.Batch) {
 
 // endSourceBatch takes the state after a batch, and makes the cut that has waited for it. After an error the state is unknown.
 func (a *attempt) endSourceBatch(p *polled) error {
-	for _, n := range p.notices {
+	for _, n := range p.Notices {
 		a.totals.note(a.assign.GetOperatorUid(), n.GetKind(), n.GetText())
 	}
-	if !a.source.kept || p.err != nil && !errors.Is(p.err, io.EOF) {
+	if !a.source.kept || p.Err != nil && !errors.Is(p.Err, io.EOF) {
 		return nil
 	}
-	a.source.elements, a.source.inBatch = p.state, false
-	if p.batch.File().URL != "" && p.batch.Len() > 0 {
-		a.time.source.follow(p.batch.Split(0))
+	a.source.elements, a.source.inBatch = p.State, false
+	if p.Batch.File().URL != "" && p.Batch.Len() > 0 {
+		a.time.source.follow(p.Batch.Split(0))
 	}
-	a.time.source.listed(p.listing)
+	a.time.source.listed(p.Listing)
 	return a.cutAwaited()
 }
 

@@ -91,7 +91,7 @@ func (s *sourceTimes) listed(l source.Listing) {
 // lookAtEnds finds out which splits are read to their ends. It returns false if the source does not know, and this is a guess.
 func (s *sourceTimes) lookAtEnds() (knows bool) {
 	var ends []int64
-	ends, s.watched = s.a.poller.recentEnds(time.Time{})
+	ends, s.watched = s.a.opened.RecentEnds(time.Time{})
 	s.grow(len(s.a.read.splits))
 	for i := range s.splits {
 		next, sp := s.a.read.positions[i].NextOffset, &s.a.read.splits[i]
@@ -123,7 +123,7 @@ func (s *sourceTimes) tell(atOnce bool) {
 		s.toldAt = time.Now()
 		return
 	}
-	m := &holdfastv1.SourceTimes{FencingToken: s.a.link.token, Last: s.last, TimeAtEndMs: s.timeAtEnd(), SplitsAdded: s.a.poller.splitsAdded()}
+	m := &holdfastv1.SourceTimes{FencingToken: s.a.link.token, Last: s.last, TimeAtEndMs: s.timeAtEnd(), SplitsAdded: s.a.opened.SplitsAdded()}
 	for i := range s.splits {
 		sp := &s.splits[i]
 		sp.unordered, sp.vacant = s.holds && !s.last && !s.listing.Read, s.listing.Vacant

@@ -121,9 +121,9 @@ func (a *attempt) addSplits(m *holdfastv1.AddSplits) {
 		added = append(added, sp)
 	}
 	a.origins.splits = append(a.origins.splits, originSplits(a.assign.GetOperatorUid(), added)...)
-	if len(added) == 0 || a.poller == nil {
+	if len(added) == 0 || a.poller == nil || a.poller.reader == nil {
 		return // no poller: it begins with all of them
 	}
 	a.log.Info("splits were added", "splits", len(added))
-	a.poller.add(added)
+	a.poller.reader.AddSplits(added)
 }

@@ -34,7 +34,7 @@ func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 func (s *sourceTimes) timeAtEnd() (ms *int64) {
 	for i := range s.ahead {
 		if t := &s.ahead[i]; t.ends == nil {
-			ends, watched := s.a.poller.recentEnds(t.said)
+			ends, watched := s.a.opened.RecentEnds(t.said)
 			if !watched || len(ends) < len(s.a.read.positions) || slices.Contains(ends, -1) {
 				break
 			}

@@ -1,0 +1,41 @@
+package reading
+
+import "time"
+
+const (
+	// batchTime is how long the job should need for a batch of a stateful source at most, because that batch delays checkpoints.
+	batchTime = time.Second
+	// leastRecords is the lowest limit on the records of a poll.
+	leastRecords = 16
+)
+
+// pollLimit is the limit on the records of the next poll.
+type pollLimit struct {
+	most int
+	// adapts is set if the limit follows the speed of the job. Otherwise it is always most.
+	adapts bool
+	// current was the limit of the last poll, which has returned lastRecords at lastAt.
+	current, lastRecords int
+	lastAt               time.Time
+}
+
+func (l *pollLimit) polled(records int, at time.Time) {
+	l.lastRecords = records
+	l.lastAt = at
+}
+
+// next returns the limit for a poll that begins now. The time since the last poll includes back-pressure.
+func (l *pollLimit) next() int {
+	if !l.adapts {
+		return l.most
+	}
+	waited := time.Since(l.lastAt)
+	switch {
+	case waited > batchTime:
+		l.current = int(time.Duration(l.current) * batchTime / 2 / waited)
+	case waited < batchTime/4 && l.lastRecords >= l.current:
+		l.current *= 2
+	}
+	l.current = min(max(l.current, leastRecords), l.most)
+	return l.current
+}
