@@ -51,6 +51,9 @@ func AppendBytes(dst, b []byte) []byte {
 
 // Chars returns a value for a column of text. It is Text, except that marked bytes follow c.BytesAsText.
 func (c *Converter) Chars(v Value, limit int) ([]byte, error) {
+	if limit <= 0 && v.IsText() && bytes.IndexByte(v, '\\') < 0 { // most text
+		return v[1 : len(v)-1], nil
+	}
 	if !v.isMarked() || c.BytesAsText != AsUTF8 {
 		return c.Text(v, limit)
 	}
