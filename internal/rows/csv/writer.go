@@ -91,9 +91,18 @@ func (w *writer) appendRow(dst []byte, row rows.Value) ([]byte, error) {
 	return dst, nil
 }
 
+// appendNull avoids an empty line, which many readers skip, where a quoted empty field cannot be taken for a value.
+func (w *writer) appendNull(dst []byte, kind rows.Kind) []byte {
+	mayBeEmpty := kind == rows.String || kind == rows.Bytes || w.Columns == nil
+	if len(w.columns) == 1 && w.Null == "" && !mayBeEmpty {
+		return append(dst, byte(w.Quote), byte(w.Quote))
+	}
+	return append(dst, w.Null...)
+}
+
 func (w *writer) appendValue(dst []byte, v rows.Value, kind rows.Kind) ([]byte, error) {
 	if v.IsNull() {
-		return append(dst, w.Null...), nil
+		return w.appendNull(dst, kind), nil
 	}
 	if kind == rows.JSON && w.Columns != nil {
 		return w.appendField(dst, v, true), nil

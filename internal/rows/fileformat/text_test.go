@@ -168,6 +168,17 @@ func TestCSV_RowsOfNullsComeBack(t *testing.T) {
 	}
 }
 
+func TestCSV_ALoneNullOfATypedColumnIsNoEmptyLine(t *testing.T) {
+	const format = "csv&columns=a INT"
+	want := []string{`{"a":1}`, `{"a":null}`}
+	data := write(t, format, want)
+	if string(data) != "a\n1\n\"\"\n" {
+		t.Errorf("wrote %q", data)
+	}
+	rowstest.Equal(t, "ours", read(source(t, format), data, 1), want)
+	rowstest.Equal(t, "DuckDB", rowstest.DuckDB(t, "from read_csv(?, header = true)", save(t, "f.csv", data)), want)
+}
+
 func TestCSV_SaysWhatItInferred(t *testing.T) {
 	r, err := source(t, "csv&columns=a DOUBLE, b DATE, c INT").NewReader(file([]byte("Orders\n\na;b\n1,5;13/01/2026")), nil)
 	require.NoError(t, err)
