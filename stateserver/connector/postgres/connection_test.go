@@ -47,10 +47,10 @@ func TestProbe_NamesTheRemedy(t *testing.T) {
 	}
 	probe("CREATE TABLE IF NOT EXISTS holdfast_markers", "t", "username", "guest")
 	probe("<nil>", "public.t", "key", "n")
-	probe("case-sensitive", "T")
+	probe("<nil>", "T", "key", "N") // as in SQL
 	probe("GRANT INSERT ON public.closed", "closed")
 	probe(`CREATE UNIQUE INDEX ON public.t ("id")`, "t", "key", "id")
-	probe(`no column "ID"`, "t", "key", "ID")
+	probe(`no column "absent"`, "t", "key", "absent")
 	probe("check the user, the password", "t", "password", "")
 	probe("must refer to a secret", "t", "password", postgrestest.Password)
 	probe(`database "shops" does not exist`, "t", "url", d.url+"s")
