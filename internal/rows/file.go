@@ -128,6 +128,12 @@ type Inferrer interface {
 	Inferred() string
 }
 
+// Warner is a Reader that can tell from the start of its file that a program may lose something.
+type Warner interface {
+	// Warning returns the kind and the text of a notice, or two empty strings. The text has no value of a row.
+	Warning() (kind, text string)
+}
+
 // Writer writes the rows of one file.
 type Writer interface {
 	// Write adds a row. After a *Rejection or *Mismatch the file is as before the call; other errors are final.

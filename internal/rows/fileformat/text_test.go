@@ -179,6 +179,25 @@ func TestCSV_ALoneNullOfATypedColumnIsNoEmptyLine(t *testing.T) {
 	rowstest.Equal(t, "DuckDB", rowstest.DuckDB(t, "from read_csv(?, header = true)", save(t, "f.csv", data)), want)
 }
 
+func TestJSON_WarnsOfDigitsThatAFloatLoses(t *testing.T) {
+	for _, c := range []struct{ format, value, want string }{
+		{"json", "1234567890.12345678", "long-numbers"},
+		{"json", "[-0.1234567890123456789e5]", "long-numbers"},
+		{"json&columns=v DECIMAL", "1234567890.12345678", ""},
+		{"json", `"a\"1234567890.12345678"`, ""},
+		{"json", "0.30000000000000004", ""},
+		{"json", "0.10000000000000001", ""},
+		{"json", "1.50000000000000000000", ""},
+		{"json", "1.0000000000000000001e-999999999", ""},
+	} {
+		r, err := source(t, c.format).NewReader(file([]byte(`{"v":`+c.value+"}\n")), nil)
+		require.NoError(t, err)
+		if kind, _ := r.(rows.Warner).Warning(); kind != c.want {
+			t.Errorf("%s in %s: got the warning %q, want %q", c.value, c.format, kind, c.want)
+		}
+	}
+}
+
 func TestCSV_SaysWhatItInferred(t *testing.T) {
 	r, err := source(t, "csv&columns=a DOUBLE, b DATE, c INT").NewReader(file([]byte("Orders\n\na;b\n1,5;13/01/2026")), nil)
 	require.NoError(t, err)

@@ -49,6 +49,8 @@ type reader struct {
 	changes map[fileID]int
 	// inferred has the layouts that were logged.
 	inferred []string
+	// warned is set once a file has had a warning.
+	warned bool
 
 	// queue has the files to read. content and rows belong to the first one, and are nil until that is opened.
 	queue   []*file
@@ -162,6 +164,7 @@ func (r *reader) open(ctx context.Context, f *file) error {
 	if err == nil {
 		r.rows = opened
 		r.logInferred(f)
+		r.warnOnce(f)
 	}
 	return err
 }
@@ -175,6 +178,18 @@ func (r *reader) logInferred(f *file) {
 	if text := inferrer.Inferred(); text != "" && !slices.Contains(r.inferred, text) {
 		r.inferred = append(r.inferred, text)
 		r.options.Logger.Info("inferred from " + f.url + ": " + text)
+	}
+}
+
+// warnOnce reports the format's warning about the open file, unless an earlier file had one.
+func (r *reader) warnOnce(f *file) {
+	warner, ok := r.rows.(rows.Warner)
+	if !ok || r.warned {
+		return
+	}
+	if kind, text := warner.Warning(); kind != "" {
+		r.warned = true
+		r.options.Notice(kind, f.url+": "+text)
 	}
 }
 
