@@ -2,6 +2,7 @@ package avro
 
 import (
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 
@@ -46,7 +47,9 @@ func strip(schema any) {
 		delete(s, "default")
 		precision, _ := s["precision"].(float64)
 		scale, _ := s["scale"].(float64)
-		if s["logicalType"] == "decimal" && (precision < 1 || scale < 0 || scale > precision) {
+		size, isFixed := s["size"].(float64)
+		exceedsSize := isFixed && precision > math.Floor((8*size-1)*math.Log10(2))
+		if s["logicalType"] == "decimal" && (precision < 1 || scale < 0 || scale > precision || exceedsSize) {
 			delete(s, "logicalType")
 		}
 		for _, key := range []string{"type", "fields", "items", "values"} {

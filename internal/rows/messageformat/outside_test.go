@@ -28,8 +28,10 @@ func TestAvro_SchemaOfAWriterIsParsedLeniently(t *testing.T) {
 	r := registrytest.Start(t)
 	r.Register("t-value", "AVRO", `{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":null},
 		{"name":"b","type":["null",{"type":"bytes","logicalType":"decimal","precision":2,"scale":5}]},
-		{"name":"c","type":{"type":"bytes","logicalType":"decimal","precision":2,"scale":1}}]}`)
-	expect(t, decode(t, decoder(t, r), "0000000001"+"0261"+"020261"+"020f"), `{"a":"a","b":"YQ==","c":"1.5"}`)
+		{"name":"c","type":{"type":"bytes","logicalType":"decimal","precision":2,"scale":1}},
+		{"name":"d","type":{"type":"fixed","name":"D","size":1,"logicalType":"decimal","precision":3}},
+		{"name":"e","type":{"type":"fixed","name":"E","size":1,"logicalType":"decimal","precision":2}}]}`)
+	expect(t, decode(t, decoder(t, r), "0000000001"+"0261"+"020261"+"020f"+"61"+"61"), `{"a":"a","b":"YQ==","c":"1.5","d":"YQ==","e":"97"}`)
 }
 
 // olderRegistry has no GUIDs. Its schema 1 has the field "other" in the default context, and "shop" for the subjects of the context shop.
