@@ -18,7 +18,7 @@ func TestRows(t *testing.T) {
 	for name, run := range map[string]func(*testing.T){
 		"Golden": d.golden, "Types": d.types, "Dialects": d.dialects, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
 		"NamesAsInSQL": d.namesAsInSQL, "DeferrableKey": d.deferrableKey, "Views": d.views, "Composites": d.composites,
-		"NullKeys": d.nullKeys, "Partitions": d.partitions,
+		"Rules": d.rules, "NullKeys": d.nullKeys, "Partitions": d.partitions,
 		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding, "FoldingBeyondMemory": d.foldingBeyondMemory,
 	} {
 		t.Run(name, run)
@@ -129,6 +129,19 @@ func (d database) views(t *testing.T) {
 		sink.Write(t, c[2:]...)
 	}
 	d.expect(t, "TABLE below ORDER BY id", "1|7", "2|20", "4|7", "5|-5")
+}
+
+func (d database) rules(t *testing.T) {
+	d.Query(t, `CREATE TABLE ruled (id int); CREATE TABLE audit (id int); CREATE VIEW both_tables AS TABLE ruled;
+		CREATE RULE also AS ON INSERT TO ruled DO ALSO INSERT INTO audit VALUES (new.id);
+		CREATE RULE split AS ON INSERT TO both_tables DO INSTEAD (INSERT INTO ruled VALUES (new.id); INSERT INTO audit VALUES (-new.id))`)
+	for table, row := range map[string]string{"ruled": `{"id":1}`, "both_tables": `{"id":2}`} {
+		sink := d.sink(table)
+		sink.Publish(t)
+		sink.Write(t, row)
+	}
+	d.expect(t, "TABLE ruled ORDER BY id", "1", "2")
+	d.expect(t, "TABLE audit ORDER BY id", "-2", "1", "2")
 }
 
 func (d database) defaults(t *testing.T) {

@@ -71,7 +71,7 @@ func (w *writer) eachGroup(ctx context.Context, all [][]cell, write func(context
 }
 
 func (w *writer) insert(ctx context.Context, g *group) error {
-	if len(g.columns) == 0 || w.rowSecurity || w.view || w.pipelines(g) {
+	if len(g.columns) == 0 || w.rowSecurity || w.rules || w.pipelines(g) {
 		_, err := w.send(ctx, g, w.insertInto(g))
 		return err
 	}
@@ -196,7 +196,11 @@ func (w *writer) given(g *group, statement string) (sql string, params [][]byte)
 		selected = append(selected, fmt.Sprintf("unnest($%d::text[])::%s%s AS %s", n+1, c.cast, c.collation, quote(c.name)))
 		params = append(params, w.textArray(g.rows, i))
 	}
-	return "WITH given AS (SELECT " + strings.Join(selected, ", ") + ") " + statement, params
+	query := "(SELECT " + strings.Join(selected, ", ") + ")"
+	if start, ok := strings.CutSuffix(statement, " FROM given"); ok {
+		return start + " FROM " + query + " given", params // WITH is not allowed where a rule makes several statements of one
+	}
+	return "WITH given AS " + query + " " + statement, params
 }
 
 // textArray returns a column of rows in the binary format of text[].

@@ -26,6 +26,8 @@ type table struct {
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
 	rowSecurity bool
+	// rules is set if rules rewrite statements, as in every view. COPY would pass them by.
+	rules bool
 }
 
 // column is a column that can be written.
@@ -47,7 +49,7 @@ type column struct {
 
 const tableQuery = `SELECT c.oid, format('%I.%I', n.nspname, c.relname), row_security_active(c.oid),
 	has_any_column_privilege(c.oid, 'INSERT'), has_any_column_privilege(c.oid, 'UPDATE') AND has_any_column_privilege(c.oid, 'SELECT'),
-	c.relkind IN ('r', 'p'), CASE c.relkind WHEN 'v' THEN pg_relation_is_updatable(c.oid, true) ELSE 0 END
+	c.relkind IN ('r', 'p'), CASE c.relkind WHEN 'v' THEN pg_relation_is_updatable(c.oid, true) ELSE 0 END, c.relhasrules
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid =
 	coalesce(to_regclass($1), to_regclass($2), to_regclass($3))`
 
@@ -87,7 +89,7 @@ func describe(ctx context.Context, db *connection, c config) (*table, error) {
 		return nil, publish.Misfit(c.table, "%s has no table %q; create it, or correct the name", c.place(), c.table)
 	}
 	row := r.Rows[0]
-	t := &table{oid: string(row[0]), name: string(row[1]), rowSecurity: isTrue(row[2])}
+	t := &table{oid: string(row[0]), name: string(row[1]), rowSecurity: isTrue(row[2]), rules: isTrue(row[7])}
 	allowed, _ := strconv.Atoi(string(row[6])) // the server sends a number
 	if t.view = allowed&canInsert != 0 && (len(c.Key) == 0 || allowed&canUpdate != 0 && allowed&canDelete != 0); !t.view && !isTrue(row[5]) {
 		return nil, publish.Misfit(c.table, "%s is a view that is not updatable, a foreign table or another relation that the sink cannot write to; "+
