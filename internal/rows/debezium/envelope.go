@@ -89,7 +89,7 @@ func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 		}
 	case `"d"`:
 	case `"t"`:
-		return dst, rows.Reject("the table was truncated, which a change of one row cannot express")
+		return dst, rows.Reject("the table was truncated, which a change of one row cannot express; if you skip this record, empty the copies of the table too")
 	default:
 		return dst, rows.Reject("expected a Debezium envelope whose op is c, u, d or r; read a topic with unwrapped rows without Debezium's format")
 	}
