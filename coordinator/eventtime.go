@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
-	"github.com/holdfast-io/holdfast/internal/flinkunits"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // EventTime reports whether a job uses event time. Either all of its sources have a watermark strategy, or none has.
@@ -62,7 +61,8 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	}
 	j, v, st := ref.Job, ref.Vertex, ref.Subtask
 	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), view.Has(feature.DataTime)
-	out.Lists, out.ListingInterval = sourceOf(j, v).GetConnector() == FilesystemConnector, listingInterval(sourceOf(j, v))
+	out.Lists = traits.OfSource(sourceOf(j, v)).GetLists()
+	out.ListingInterval = listingInterval(sourceOf(j, v))
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
 	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, HasOwnTimers)
 	newest := map[splitKey]int64{}
@@ -365,18 +365,14 @@ func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
 	return cmp.Or(time.Duration(s.MaxIdleLagMs)*time.Millisecond, defaultMaxIdleLag) + unseen
 }
 
-// completesPartitions reports whether an operator is a file sink with a function of time among its partitions, which get _SUCCESS.
+// completesPartitions reports whether an operator is a sink that marks partitions of time as complete, as files do with _SUCCESS.
 func completesPartitions(o *holdfastv1.Operator) bool {
-	return o.Sink.GetConnector() == FilesystemConnector && strings.Contains(o.Sink.Properties["partition-by"], "(")
+	return traits.OfSink(o.Sink).GetCompletesPartitions()
 }
 
-// listingInterval returns how often a source looks for new files, or 0.
+// listingInterval returns how often a source looks for new input, or 0.
 func listingInterval(s *holdfastv1.SourceSpec) time.Duration {
-	if s.GetConnector() != FilesystemConnector {
-		return 0
-	}
-	interval, _ := flinkunits.ParseDuration(s.Properties["source.monitor-interval"]) // the connector refuses a wrong one
-	return interval
+	return time.Duration(traits.OfSource(s).GetListingIntervalMs()) * time.Millisecond
 }
 
 // tableReaders returns the sources that feed the table of a join, and every operator after one of them.

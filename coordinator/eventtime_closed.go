@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // closedWindows returns which windows a job has given up at a checkpoint, or had given up when it began. A version with a longer lateness
@@ -129,7 +130,7 @@ func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
 		passesOn := consumed[o.Uid] && !refused[o.Uid]
 		switch d := o.Definition; {
 		case o.Sink != nil:
-			takes[o.Uid] = o.Sink.Connector == PostgresConnector && o.Sink.Properties["key"] != ""
+			takes[o.Uid] = traits.OfSink(o.Sink).GetUpserts()
 		case d != nil:
 			takes[o.Uid] = passesOn && d.Withdraws && !d.Windows.GetProcessingTime() && d.Windows.GetCount() == 0
 		default:

@@ -15,7 +15,7 @@ func TestClosesAtEnd_DependsOnAllConsumers(t *testing.T) {
 		return &holdfastv1.Operator{Sink: &holdfastv1.SinkSpec{Connector: connector, Properties: map[string]string{"key": key}}}
 	}
 	type path = []*holdfastv1.Operator
-	hours, upsert := &holdfastv1.WindowDefinition{SizeMs: 3_600_000}, func() *holdfastv1.Operator { return sink(PostgresConnector, "id") }
+	hours, upsert := &holdfastv1.WindowDefinition{SizeMs: 3_600_000}, func() *holdfastv1.Operator { return sink("postgres", "id") }
 	letters := sink("kafka", "")
 	letters.Uid = deadLetterSuffix
 	for name, c := range map[string]struct {
@@ -25,8 +25,8 @@ func TestClosesAtEnd_DependsOnAllConsumers(t *testing.T) {
 		"an upsert sink":          {[]path{{upsert()}}, false},
 		"a map and a window":      {[]path{{{}, window(hours), upsert()}}, false},
 		"dead letters":            {[]path{{upsert()}, {letters}}, false},
-		"a table without a key":   {[]path{{sink(PostgresConnector, "")}}, true},
-		"files besides the table": {[]path{{upsert()}, {{}, sink(FilesystemConnector, "")}}, true},
+		"a table without a key":   {[]path{{sink("postgres", "")}}, true},
+		"files besides the table": {[]path{{upsert()}, {{}, sink("filesystem", "")}}, true},
 		"a print":                 {[]path{{{}}}, true},
 		"a keyed function":        {[]path{{{States: []*holdfastv1.StateDescriptor{{Name: "sum"}}}, upsert()}}, true},
 		"a count window":          {[]path{{window(&holdfastv1.WindowDefinition{Count: 5}), upsert()}}, true},
@@ -50,7 +50,7 @@ func TestClosesAtEnd_DependsOnAllConsumers(t *testing.T) {
 // Rule U9.
 func TestMaxIdleLag_FilesWithATimePartitionNeedDataTime(t *testing.T) {
 	for partitions, want := range map[string]bool{"country": false, "country,hour()": true} {
-		sink := &holdfastv1.SinkSpec{Connector: FilesystemConnector, Properties: map[string]string{"partition-by": partitions}}
+		sink := &holdfastv1.SinkSpec{Connector: "filesystem", Properties: map[string]string{"partition-by": partitions}}
 		if got := maxIdleLag(&holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Sink: sink}}}) > 0; got != want {
 			t.Errorf("partitions by %s: the job has data time: %v, want %v", partitions, got, want)
 		}

@@ -31,7 +31,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	if m.byID[c.JobId] != nil || c.JobId == "" {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the job id is empty or in use"))
 	}
-	if e := m.checkBackend(spec); e != nil {
+	if e := m.checkNodes(spec); e != nil {
 		return refusal(e)
 	}
 	if cur := m.byName[spec.Name]; cur != nil && !Ended(cur.Status) {

@@ -325,7 +325,7 @@ func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv
 	case c.FromTakeOver && !m.thenIsThere(cur):
 		return refusal(jobStateError(cur, "the state that it began from is not there any more"))
 	}
-	if e := m.checkBackend(was.Spec); e != nil {
+	if e := m.checkNodes(was.Spec); e != nil {
 		return refusal(e)
 	}
 	j := m.newJob(&internalv1.SubmitJob{JobId: c.NewJobId, SubmissionId: was.SubmissionId, TimeMs: c.TimeMs}, proto.CloneOf(was.Spec))

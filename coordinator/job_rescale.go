@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // The parallelism of a job is no part of the version of its program. Another one is a take-over by the same generation: a new
@@ -105,6 +106,7 @@ func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOve
 // shape returns a specification without what changes with the parallelism alone.
 func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
+	traits.Drop(out)
 	for _, o := range out.Operators {
 		o.Parallelism, o.StartsChain, o.AutoParallelism = 0, false, false
 		for _, in := range o.Inputs {
@@ -124,7 +126,7 @@ func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	return SameShape(a, b)
 }
 
-// SameShape reports whether two specifications are equal but for their parallelism.
+// SameShape reports whether two specifications are equal but for their parallelism and traits.
 func SameShape(a, b *holdfastv1.JobSpec) bool {
 	return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
 }

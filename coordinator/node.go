@@ -23,6 +23,10 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 	if m.Has(feature.Agents) {
 		rec.Agent = c.Agent
 	}
+	if m.Has(feature.ConnectorTraits) {
+		rec.SourceConnectors = c.SourceConnectors
+		rec.SinkConnectors = c.SinkConnectors
+	}
 	was := m.NodeRecord(c.NodeId)
 	another := was.GetIncarnation() != c.Incarnation
 	if another && was.GetIncarnation() != c.PreviousIncarnation {

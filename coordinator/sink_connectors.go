@@ -1,46 +1,43 @@
 package coordinator
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// The connectors whose output the nodes publish.
-const (
-	KafkaConnector      = "kafka"
-	PostgresConnector   = "postgres"
-	FilesystemConnector = "filesystem"
-	ProgramConnector    = "program"
-)
+// KafkaConnector is the name of Kafka's source and sink.
+const KafkaConnector = "kafka"
 
-// The properties that name the servers of a sink.
+// The properties that a sink's description shows.
 const (
 	bootstrapServers = "bootstrap.servers"
 	databaseURL      = "url"
 )
 
 // Gathered reports whether a sink has one id for all of its subtasks (rule K1).
-func Gathered(k *holdfastv1.SinkSpec) bool {
-	return slices.Contains([]string{PostgresConnector, FilesystemConnector, ProgramConnector}, k.GetConnector())
-}
+func Gathered(k *holdfastv1.SinkSpec) bool { return traits.OfSink(k).GetGathered() }
 
-// publishable reports whether all nodes can publish a sink.
+// publishable reports whether the cluster version allows the nodes to publish a sink.
 func (m *Machine) publishable(k *holdfastv1.SinkSpec) bool {
-	return k.GetConnector() == KafkaConnector || Gathered(k) && m.Has(feature.Connectors)
+	switch {
+	case k.GetTraits() != nil:
+		return m.Has(feature.ConnectorTraits)
+	case Gathered(k):
+		return m.Has(feature.Connectors)
+	}
+	return traits.OfSink(k) != nil
 }
 
 // MarkerPlace names the brokers, the database or the directory that keeps a sink's marker.
 func MarkerPlace(k *holdfastv1.SinkSpec) string {
-	switch k.GetConnector() {
-	case PostgresConnector:
-		return k.Properties[databaseURL]
-	case FilesystemConnector, ProgramConnector:
-		return strings.Join(k.Topics, ",")
+	property := traits.OfSink(k).GetMarkerProperty()
+	if property == "" {
+		return strings.Join(k.GetTopics(), ",")
 	}
-	return k.GetProperties()[bootstrapServers]
+	return k.Properties[property]
 }
 
 // sinkIDOf returns the id of the sink that takes the output of an operator's subtask.

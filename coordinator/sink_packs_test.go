@@ -42,7 +42,7 @@ func (l *Log) pack(token, prev, last uint64) *internalv1.Command {
 
 func TestK1_PartsAreInTheOrderOfSubtasks(t *testing.T) {
 	j := &internalv1.Job{JobId: "job", Spec: &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "sink", Parallelism: 3, Sink: publishedSink("table")}}}}
-	j.Spec.Operators[0].Sink.Connector = PostgresConnector
+	j.Spec.Operators[0].Sink.Connector = "postgres"
 	j.Vertices = []vertexState{{Chain: []string{"sink"}, Subtasks: []subtaskState{{Id: 1}, {Id: 2, Index: 1}, {Id: 3, Index: 2}}}}
 	m, p := NewLog(t).M, &holdfastv1.Checkpoint{Id: 1}
 	makeSinks(j)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/shell"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // SinksOf numbers the sinks of a subtask's chain whose output the hosts publish, from 1
@@ -50,7 +51,7 @@ func (view *View) OutputBoundsOf(subtask uint64) OutputBounds {
 		Inline: outputInlineOf(j), Files: j.Spec.Checkpoint.GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM,
 		Threshold: int(j.Spec.Checkpoint.GetInlineThreshold()), Full: j.OutputInlineBytes >= maxOutputInline/2,
 		Rolls: slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
-			return o.Sink.GetConnector() == FilesystemConnector && slices.Contains(ref.Vertex.Chain, o.Uid)
+			return traits.OfSink(o.Sink).GetRolls() && slices.Contains(ref.Vertex.Chain, o.Uid)
 		}),
 	}
 }
@@ -222,7 +223,7 @@ func (view *View) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.Out
 func (view *View) ProgramSinks(jobName, operatorUID string) (out []Publication) {
 	for _, j := range view.jobs {
 		for _, s := range j.Sinks {
-			if j.Spec.Name == jobName && s.OperatorUid == operatorUID && sinkSpec(j, s).GetConnector() == ProgramConnector && Publishes(j, s) {
+			if j.Spec.Name == jobName && s.OperatorUid == operatorUID && traits.OfSink(sinkSpec(j, s)).GetInProgram() && Publishes(j, s) {
 				out = append(out, publicationOf(j, s))
 			}
 		}
@@ -258,7 +259,7 @@ func (view *View) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 			Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published,
 			Units: uint32(units), Records: records, Bytes: bytes, NodeId: s.NodeId, NodeName: view.NodeName(s.NodeId), Problem: shownProblem(j, s), Border: s.Border,
 			Topics: spec.GetTopics(), BootstrapServers: spec.GetProperties()[bootstrapServers], Connector: spec.GetConnector(), Url: spec.GetProperties()[databaseURL],
-			RejectedRows: s.RejectedRows, DroppedFields: s.DroppedFields,
+			RejectedRows: s.RejectedRows, DroppedFields: s.DroppedFields, Traits: proto.CloneOf(spec.GetTraits()),
 		}
 		if len(s.Units) > 0 {
 			d.Newest = newestUnit(s)

@@ -9,6 +9,7 @@ import (
 
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // Summaries returns one line for each job, in the order of their creation.
@@ -36,7 +37,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	if k := held(j); k != nil && !Ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
 		units, _, _ := Backlog(k.Units)
 		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", units, k.Id)
-		if k.Problem != nil && sinkSpec(j, k).GetConnector() != ProgramConnector { // the user's function may quote a value
+		if k.Problem != nil && !traits.OfSink(sinkSpec(j, k)).GetInProgram() { // the user's function may quote a value
 			s.CheckpointsHeld += ": " + shownProblem(j, k).Message
 		}
 	}

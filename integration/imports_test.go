@@ -57,6 +57,9 @@ var connectorInterfaces = []string{"clients/go/source", "clients/go/sink"}
 // The runner makes the Kafka sources and sinks of programs in the simple mode, so it alone of the node also imports that connector.
 const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
 
+// The traits of old specifications depend on a duration among their properties, so that package alone of proto/ imports the parser of units.
+const traitsDir, unitsDir = "proto/traits", "internal/flinkunits"
+
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
 	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "jsoncodec", "rowcodec",
@@ -284,6 +287,7 @@ func violations(f sourceFile) []string {
 			other, _, _ := strings.Cut(rest, "/")
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
+				under(f.name, traitsDir) && rest == unitsDir ||
 				under(f.name, runnerDir) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
 				top == "stateserver" && slices.Contains(connectorInterfaces, rest)
 			if !inside {

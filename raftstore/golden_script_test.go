@@ -81,6 +81,7 @@ func (g *goldenLog) script() {
 	g.rescaling()
 	g.ruling()
 	g.rationing()
+	g.connecting()
 	g.must(&internalv1.Command{Command: &internalv1.Command_MarkHash{MarkHash: &internalv1.MarkHash{}}})
 }
 

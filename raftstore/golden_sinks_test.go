@@ -110,6 +110,24 @@ func (g *goldenLog) taking() {
 	}}})
 }
 
+// connecting is a node that advertises its connectors, and a job whose source and sink have traits.
+func (g *goldenLog) connecting() {
+	g.must(&internalv1.Command{Command: &internalv1.Command_RegisterNode{RegisterNode: &internalv1.RegisterNode{
+		NodeId: strings.Repeat("c", 32), Name: "connecting", MinClusterVersion: 1, MaxClusterVersion: coordinator.MaxVersion,
+		Incarnation: "first", StateBackends: []string{"memory"}, SourceConnectors: []string{"own"}, SinkConnectors: []string{"own"}, TimeMs: goldenTime,
+	}}})
+	spec := goldenSpec("connecting", 10_000)
+	spec.Operators[0].Source = &holdfastv1.SourceSpec{Connector: "own", Topics: []string{"in"}, Traits: &holdfastv1.SourceTraits{Bounded: true}}
+	spec.Operators = append(spec.Operators, &holdfastv1.Operator{
+		Uid: "sink", Parallelism: 1, Inputs: []*holdfastv1.OperatorInput{{OperatorUid: "source", Partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}},
+		Sink: &holdfastv1.SinkSpec{
+			Connector: "own", Topics: []string{"out"}, DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE,
+			Traits: &holdfastv1.SinkTraits{Gathered: true},
+		},
+	})
+	g.must(goldenSubmit(spec, nil))
+}
+
 // packing is a job with a gathered sink, whose first three units are packed and partly published.
 func (g *goldenLog) packing() {
 	const job, sink = "packing", "packing/sink/all"

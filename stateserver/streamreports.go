@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/version"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -51,11 +52,15 @@ func (s *Server) registerOnce(ctx context.Context) *holdfastv1.Error {
 		MinClusterVersion: s.node.Versions().Min, MaxClusterVersion: s.node.Versions().Max,
 		Incarnation: s.incarnation, StateBackends: s.states.Names(), Agent: s.node.IsAgent(),
 	}
+	if feature.ConnectorTraits.EnabledAt(s.node.ClusterVersion()) {
+		want.SourceConnectors, want.SinkConnectors = s.cfg.Connectors.Names()
+	}
 	var have *internalv1.Node
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { have = view.NodeOf(want.NodeId) })
 	if have.GetClientAddress() == want.ClientAddress && have.GetName() == want.Name && have.GetVersion() == want.Version &&
 		have.GetMinClusterVersion() == want.MinClusterVersion && have.GetMaxClusterVersion() == want.MaxClusterVersion &&
-		have.GetIncarnation() == want.Incarnation && slices.Equal(have.GetStateBackends(), want.StateBackends) {
+		have.GetIncarnation() == want.Incarnation && slices.Equal(have.GetStateBackends(), want.StateBackends) &&
+		slices.Equal(have.GetSourceConnectors(), want.SourceConnectors) && slices.Equal(have.GetSinkConnectors(), want.SinkConnectors) {
 		return nil
 	}
 	want.PreviousIncarnation, want.TimeMs = have.GetIncarnation(), s.node.Now().UnixMilli()

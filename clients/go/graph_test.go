@@ -112,10 +112,6 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 		{"exactly-once without checkpoints", `operator "k": the delivery guarantee exactly-once needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use the guarantee none`, func(env *StreamExecutionEnvironment) {
 			SinkTo(numbers(env, "s"), "k", onceSink("kafka"), SimpleStringSerializer)
 		}},
-		{"exactly-once elsewhere", `operator "k": the delivery guarantee exactly-once needs a connector of the nodes (kafka, postgres, filesystem, program), got "own"; use at-least-once`, func(env *StreamExecutionEnvironment) {
-			SinkTo(numbers(env, "s"), "k", onceSink("own"), SimpleStringSerializer)
-			env.EnableCheckpointing(time.Second)
-		}},
 		{"source options", "negative", func(env *StreamExecutionEnvironment) {
 			FromSource(env, "s", datagen.NewSource(datagen.Options{Records: -1}), SimpleStringSchema)
 		}},

@@ -76,4 +76,5 @@ const (
 	Readings        Feature = 11 // jobs remember where they began to read records again
 	RejectedTotals  Feature = 11 // rows that a sink rejects count in the totals
 	WindowTrials    Feature = 11 // the trial of a new version lasts until its windows have results
+	ConnectorTraits Feature = 11 // specifications have the traits of their connectors, and nodes advertise their connectors
 )

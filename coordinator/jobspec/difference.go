@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // Bounds of what is said of a difference.
@@ -22,6 +23,8 @@ const maxDifferences, maxShownValue = 8, 64
 func Difference(running, submitted *holdfastv1.JobSpec) string {
 	d := &differences{}
 	a, b := proto.CloneOf(running), proto.CloneOf(submitted)
+	traits.Drop(a)
+	traits.Drop(b)
 	operatorsA, operatorsB := a.Operators, b.Operators
 	a.Operators, b.Operators = nil, nil
 	d.messages("", a.ProtoReflect(), b.ProtoReflect())

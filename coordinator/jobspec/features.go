@@ -22,6 +22,8 @@ var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.PARTITIONING_BROADCAST":            feature.Exchange,
 	"holdfast.v1.Operator.elsewhere":                feature.SeparatePrograms,
 	"holdfast.v1.Operator.new_chain":                feature.SeparatePrograms,
+	"holdfast.v1.SourceSpec.traits":                 feature.ConnectorTraits,
+	"holdfast.v1.SinkSpec.traits":                   feature.ConnectorTraits,
 	"holdfast.v1.Operator.watermarks":               feature.EventTime,
 	"holdfast.v1.WatermarkStrategy.alignment_group": feature.WatermarkLinks,
 	"holdfast.v1.WatermarkStrategy.follows_sink":    feature.WatermarkLinks,

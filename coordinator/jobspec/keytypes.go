@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 func dropKeyTypes(s *holdfastv1.JobSpec) {
@@ -24,6 +25,8 @@ func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	a, b := proto.CloneOf(s), proto.CloneOf(running)
 	dropKeyTypes(a)
 	dropKeyTypes(b)
+	traits.Drop(a)
+	traits.Drop(b)
 	if !proto.Equal(a, b) {
 		return
 	}

@@ -57,7 +57,7 @@ func TestNormalize_Refusals(t *testing.T) {
 			k := publishedSink("out")
 			k.Connector = "file"
 			addSink(s, k)
-		}, `sink "sink" has the guarantee EXACTLY_ONCE, which the nodes offer only for the connectors kafka, postgres, filesystem and program, not for "file"; use AT_LEAST_ONCE or NONE`},
+		}, `sink "sink" has the guarantee EXACTLY_ONCE, which the nodes offer only for their own connectors, not for "file"; use AT_LEAST_ONCE or NONE`},
 		"sink of exactly once without topic": {func(s *holdfastv1.JobSpec) { addSink(s, publishedSink()) },
 			`sink "sink" has the guarantee EXACTLY_ONCE and no topic; it needs at least one, where it records what is published`},
 		"sink of exactly once with a topic that is none": {func(s *holdfastv1.JobSpec) { addSink(s, publishedSink("out", "")) },

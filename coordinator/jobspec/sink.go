@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 var topicRE = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
@@ -67,8 +68,8 @@ func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	case coordinator.Gathered(k) && (len(k.Topics) != 1 || k.Topics[0] == "" || k.Managed):
 		return invalid(field, fmt.Sprintf("sink %q must name exactly one table or directory, which cannot be managed", o.Uid))
 	case coordinator.Gathered(k):
-	case k.Connector != coordinator.KafkaConnector:
-		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, which the nodes offer only for the connectors kafka, postgres, filesystem and program, not for %s; use AT_LEAST_ONCE or NONE", o.Uid, coordinator.Quote(k.Connector)))
+	case traits.OfSink(k) == nil:
+		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, which the nodes offer only for their own connectors, not for %s; use AT_LEAST_ONCE or NONE", o.Uid, coordinator.Quote(k.Connector)))
 	case len(k.Topics) == 0:
 		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and no topic; it needs at least one, where it records what is published", o.Uid))
 	case slices.ContainsFunc(k.Topics, func(t string) bool { return !topicRE.MatchString(t) }):

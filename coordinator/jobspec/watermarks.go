@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // Defaults of how a source tells the time.
@@ -79,7 +80,7 @@ func needsTimestamps(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// lacksTimestamps reports whether an operator is a source of files with neither a column of time nor a timestamp assigner.
+// lacksTimestamps reports whether an operator is a source with neither timestamps of its own nor a timestamp assigner.
 func lacksTimestamps(o *holdfastv1.Operator) bool {
-	return o.Source.GetConnector() == coordinator.FilesystemConnector && o.Source.Properties["event-time"] == "" && !o.Watermarks.GetOwnTimestamps()
+	return traits.OfSource(o.Source).GetUntimed() && !o.Watermarks.GetOwnTimestamps()
 }

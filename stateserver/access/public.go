@@ -24,6 +24,7 @@ var publicFields = map[protoreflect.Name]string{
 	"MigratedType":            "type",
 	"SourceSpec":              "connector topics properties topic_pattern",
 	"SinkSpec":                "connector topics properties",
+	"SinkTraits":              "marker_property target_noun",
 	"CheckpointConfig":        "directory savepoint_directory",
 	"StateBackend":            "name options",
 

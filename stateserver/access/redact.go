@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 )
 
@@ -98,7 +98,7 @@ func redact(m protoreflect.Message) {
 	case *holdfastv1.Notice:
 		m.Text = m.Kind + ": " + hiddenText
 	case *holdfastv1.SinkDescription:
-		if m.Connector == coordinator.ProgramConnector && m.Problem != nil { // the user's function may quote a value
+		if traits.OfDescribedSink(m).GetInProgram() && m.Problem != nil { // the user's function may quote a value
 			redactError(m.Problem, m)
 		}
 	case *holdfastv1.SubtaskFlow:

@@ -97,7 +97,11 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	spec, e := jobspec.Normalize(j.s.withDirectory(r.Spec, version), version)
+	spec, e := j.s.withTraits(j.s.withDirectory(r.Spec, version), version)
+	if e != nil {
+		return nil, failure.Status(e)
+	}
+	spec, e = jobspec.Normalize(spec, version)
 	if e != nil {
 		return nil, failure.Status(e)
 	}

@@ -47,6 +47,9 @@ func (j *jobService) RedirectSink(ctx context.Context, r *holdfastv1.RedirectSin
 	}
 	spec, e := redirected(r, old, j.s.node.ClusterVersion())
 	if e == nil {
+		e = j.s.renewTraits(spec)
+	}
+	if e == nil {
 		var name string
 		j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { name = view.JobName(id) })
 		e = j.s.admitSink(ctx, name, spec)
@@ -147,6 +150,9 @@ func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfa
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf("its sinks need cluster version %d, but the cluster is at version %d", feature.Packs, v))
 	}
 	for _, x := range m.Sinks {
+		if e := s.renewTraits(x.Spec); e != nil {
+			return e
+		}
 		if !coordinator.Gathered(x.Spec) && x.Spec.GetProperties()["format"] == "" {
 			continue
 		}

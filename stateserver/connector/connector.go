@@ -47,13 +47,17 @@ type Kind interface {
 // Source is a kind of source.
 type Source interface {
 	Kind
-	// Open returns the source of a specification that has passed Check.
-	Open(context.Context, Spec, *Env) (source.Source, error)
+	// Traits describes the source of a specification, without any I/O. The specification need not have passed Check. The result is not nil.
+	Traits(Spec) *holdfastv1.SourceTraits
+	// Open returns the source of a specification that has passed Check. The values of its records are rows.
+	Open(context.Context, Spec, *Env) (source.Stateful, error)
 }
 
 // Sink is a kind of exactly-once sink.
 type Sink interface {
 	Kind
+	// Traits is like [Source.Traits]. Every sink except Kafka's is gathered.
+	Traits(Spec) *holdfastv1.SinkTraits
 	// Open returns the target of one sink id. It need not connect yet.
 	Open(context.Context, Assignment, Spec, *Env) (publish.Target, error)
 }

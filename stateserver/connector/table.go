@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -20,6 +21,42 @@ type Table struct {
 	Env     *Env
 	Sources map[string]Source
 	Sinks   map[string]Sink
+}
+
+// NewTable returns a table without connectors.
+func NewTable(env *Env) *Table {
+	return &Table{Env: env, Sources: map[string]Source{}, Sinks: map[string]Sink{}}
+}
+
+// Entry is one connector. Its source or its sink may be nil.
+type Entry struct {
+	Name   string
+	Source Source
+	Sink   Sink
+}
+
+// Add adds connectors to the table. It fails if a name is invalid or taken.
+func (t *Table) Add(entries ...Entry) error {
+	for _, e := range entries {
+		if !jobname.Valid(e.Name) {
+			return fmt.Errorf("the name of the connector %q must have %s", e.Name, jobname.Rule)
+		}
+		if t.Sources[e.Name] != nil || t.Sinks[e.Name] != nil {
+			return fmt.Errorf("two connectors have the name %q", e.Name)
+		}
+		if e.Source != nil {
+			t.Sources[e.Name] = e.Source
+		}
+		if e.Sink != nil {
+			t.Sinks[e.Name] = e.Sink
+		}
+	}
+	return nil
+}
+
+// Names returns the sorted names of the sources and of the sinks.
+func (t *Table) Names() (sources, sinks []string) {
+	return slices.Sorted(maps.Keys(t.Sources)), slices.Sorted(maps.Keys(t.Sinks))
 }
 
 func find[K Kind](kinds map[string]K, name string) (K, error) {
@@ -53,7 +90,14 @@ func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
 	if _, err := PolicyOf(spec.GetProperties()); err != nil {
 		return nil, err
 	}
-	return k.Check(sinkSpec(spec), t.Env)
+	places, err := k.Check(sinkSpec(spec), t.Env)
+	if err != nil {
+		return nil, err
+	}
+	if spec.Properties[KeyProperty] != "" && !k.Traits(sinkSpec(spec)).Upserts {
+		return nil, fmt.Errorf("the connector %q does not upsert, so it cannot have the property %s", spec.Connector, KeyProperty)
+	}
+	return places, nil
 }
 
 // NeedsOf returns what a node would use to publish a sink. An invalid sink has no places, because [Table.CheckSink] refuses it.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
@@ -18,10 +19,16 @@ func asks(s *holdfastv1.SinkDescription) bool {
 	return s.GetProblem().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }
 
-// targetNouns name the target of each connector other than Kafka.
-var targetNouns = map[string]string{"postgres": "Table", "filesystem": "Directory", "program": "Function"}
+// targetNoun returns what people call the target of a sink.
+func targetNoun(s *holdfastv1.SinkDescription) string {
+	otherwise := "Target"
+	if isKafka(s) {
+		otherwise = "Topic"
+	}
+	return cmp.Or(traits.OfDescribedSink(s).GetTargetNoun(), otherwise)
+}
 
-func isKafka(s *holdfastv1.SinkDescription) bool { return targetNouns[s.GetConnector()] == "" }
+func isKafka(s *holdfastv1.SinkDescription) bool { return !traits.OfDescribedSink(s).GetGathered() }
 
 func sinkName(s *holdfastv1.SinkDescription) string {
 	if !isKafka(s) {
@@ -52,7 +59,7 @@ func sinkStatus(s *holdfastv1.SinkDescription) cell {
 func sinkFacts(s *holdfastv1.SinkDescription) []fact {
 	waiting := fact{"Waiting", text(plural(s.GetRecords(), "record")).noted(fmt.Sprintf("%s, of %s", bytesize.Format(s.GetBytes()), plural(s.GetUnits(), "checkpoint")))}
 	if !isKafka(s) {
-		return []fact{{targetNouns[s.GetConnector()], code(strings.TrimSpace(s.GetUrl() + " " + strings.Join(s.GetTopics(), "")))}, waiting, {"Sink id", code(s.GetId())}}
+		return []fact{{targetNoun(s), code(strings.TrimSpace(s.GetUrl() + " " + strings.Join(s.GetTopics(), "")))}, waiting, {"Sink id", code(s.GetId())}}
 	}
 	return []fact{{"Topics", topics(s.GetTopics())}, {"Brokers", code(s.GetBootstrapServers())}, waiting, {"Transactional id", code(s.GetId())}}
 }
@@ -99,7 +106,7 @@ func (j *job) sinkButtons(s *holdfastv1.SinkDescription) (out []link) {
 		button(resolveAction)
 		return out
 	}
-	if s.GetConnector() != "program" {
+	if !traits.OfDescribedSink(s).GetInProgram() {
 		button(redirectAction)
 	}
 	if s.GetUnits() > 0 {
@@ -155,7 +162,7 @@ var redirectAction = &action{
 	question: ofSink(func(s *holdfastv1.SinkDescription) (string, string, *form) {
 		f := &form{Submit: "Redirect the sink"}
 		for i, topic := range s.GetTopics() {
-			f.Fields = append(f.Fields, field{Kind: "text", Name: fmt.Sprint("topic", i), Label: cmp.Or(targetNouns[s.GetConnector()], "Topic") + " in place of " + plain(topic), Help: "Empty: it stays."})
+			f.Fields = append(f.Fields, field{Kind: "text", Name: fmt.Sprint("topic", i), Label: targetNoun(s) + " in place of " + plain(topic), Help: "Empty: it stays."})
 		}
 		if isKafka(s) {
 			f.Fields = append(f.Fields, field{Kind: "text", Name: "servers", Label: "Other brokers", Help: "host:port, separated by commas. Leave empty to keep the current brokers."})

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config/flags"
 	"github.com/holdfast-io/holdfast/internal/version"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 // Exit codes.
@@ -31,16 +32,35 @@ const (
 // until it is told to stop, and ends the process. A daemon with state backends of its
 // own adds them to those of the project.
 func Main(add ...func(*backend.Registry) error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	cmd, started := command(func(ctx context.Context, cfg Config) (err error) {
-		if cfg.Backends, err = DefaultBackends(); err != nil {
+	mainWith(func(cfg *Config) (err error) {
+		cfg.Backends, err = DefaultBackends()
+		if err != nil {
 			return err
 		}
 		for _, a := range add {
 			if err := a(cfg.Backends); err != nil {
 				return err
 			}
+		}
+		return nil
+	})
+}
+
+// MainWithConnectors is [Main] for a daemon with connectors of its own.
+func MainWithConnectors(added ...connector.Entry) {
+	mainWith(func(cfg *Config) error {
+		cfg.Connectors = added
+		return nil
+	})
+}
+
+// mainWith runs holdfastd with a configuration that extend has changed.
+func mainWith(extend func(*Config) error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	cmd, started := command(func(ctx context.Context, cfg Config) error {
+		if err := extend(&cfg); err != nil {
+			return err
 		}
 		return Run(ctx, cfg)
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
@@ -119,6 +120,8 @@ type Config struct {
 	// Backends are the state backends that jobs may name beside memory. nil:
 	// DefaultBackends.
 	Backends *backend.Registry
+	// Connectors are added to the connectors of the project.
+	Connectors []connector.Entry
 
 	// MaxClusterVersion holds the cluster version down, so that a downgrade stays
 	// possible; 0: the highest that the build supports.

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesink"
 	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesource"
@@ -11,20 +10,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// newConnectors lists the connectors of this build.
-func newConnectors(env *connector.Env, delivery *program.Sink) *connector.Table {
-	return &connector.Table{
-		Env: env,
-
-		Sources: map[string]connector.Source{coordinator.FilesystemConnector: filesource.Connector{}},
-
-		Sinks: map[string]connector.Sink{
-			coordinator.KafkaConnector:      kafka.NewSink(),
-			coordinator.PostgresConnector:   postgres.Sink{},
-			coordinator.FilesystemConnector: filesink.Sink{},
-			coordinator.ProgramConnector:    delivery,
-		},
+// newConnectors returns the table of the project's connectors, and of those that a daemon adds.
+func newConnectors(env *connector.Env, delivery *program.Sink, added ...connector.Entry) (*connector.Table, error) {
+	own := []connector.Entry{
+		{Name: "filesystem", Source: filesource.Connector{}, Sink: filesink.Sink{}},
+		{Name: "kafka", Sink: kafka.NewSink()},
+		{Name: "postgres", Sink: postgres.Sink{}},
+		{Name: "program", Sink: delivery},
 	}
+	table := connector.NewTable(env)
+	if err := table.Add(append(own, added...)...); err != nil {
+		return nil, err
+	}
+	return table, nil
 }
 
 // connectorEnv returns what connectors may use of the node.

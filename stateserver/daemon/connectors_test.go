@@ -7,14 +7,19 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/settings"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 func TestConnectors_PageIsTheTable(t *testing.T) {
 	const page = "../../docs/connector-properties.md"
-	table := newConnectors(nil, nil)
+	table, err := newConnectors(nil, nil)
+	require.NoError(t, err)
 	want := "# Properties of connectors\n\n`make docs` writes this page from the code. [Formats](formats.md) and [Kafka](kafka.md) list their own properties.\n" +
 		sections("source", table.Sources) + sections("sink", table.Sinks) + "\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{})
 	if *update {
@@ -32,4 +37,54 @@ func sections[K connector.Kind](noun string, kinds map[string]K) (text string) {
 		}
 	}
 	return text
+}
+
+// A job that was submitted before cluster version 11 must behave like one that is submitted now.
+func TestConnectors_OldNamesImplyTheSameTraits(t *testing.T) {
+	table, err := newConnectors(nil, nil)
+	require.NoError(t, err)
+	for _, properties := range []map[string]string{
+		nil,
+		{"key": "id", "partition-by": "country", "event-time": "at"},
+		{"partition-by": "hour(at)", "source.monitor-interval": "3 s"},
+	} {
+		for _, name := range []string{"filesystem", "kafka", "postgres", "program"} {
+			sink := &holdfastv1.SinkSpec{Connector: name, Properties: properties}
+			written, err := table.SinkTraits(sink)
+			require.NoError(t, err)
+			if !proto.Equal(written, traits.OfSink(sink)) {
+				t.Errorf("the sink %v has the traits %v, but its name implies %v", sink, written, traits.OfSink(sink))
+			}
+		}
+		source := &holdfastv1.SourceSpec{Connector: "filesystem", Properties: properties}
+		written := table.SourceTraits(connector.Spec{Connector: source.Connector, Properties: properties})
+		if !proto.Equal(written, traits.OfSource(source)) {
+			t.Errorf("the source %v has the traits %v, but its name implies %v", source, written, traits.OfSource(source))
+		}
+	}
+}
+
+func TestConnectors_TraitsOfClientsAreReplaced(t *testing.T) {
+	table, err := newConnectors(nil, nil)
+	require.NoError(t, err)
+	published := &holdfastv1.SinkSpec{Connector: "postgres", DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE}
+	published.Traits = &holdfastv1.SinkTraits{InProgram: true}
+	ownSink := &holdfastv1.SinkSpec{Connector: "own", Traits: &holdfastv1.SinkTraits{Gathered: true}}
+	ownSource := &holdfastv1.SourceSpec{Connector: "own", Traits: &holdfastv1.SourceTraits{Lists: true}}
+	for _, o := range []*holdfastv1.Operator{{Sink: published}, {Sink: ownSink}, {Source: ownSource}, nil} {
+		require.NoError(t, table.WriteTraits(o))
+	}
+	if !published.Traits.Gathered || published.Traits.InProgram {
+		t.Errorf("the PostgreSQL sink has the traits %v, want those of its connector", published.Traits)
+	}
+	if ownSink.Traits != nil || ownSource.Traits != nil {
+		t.Errorf("the program's own sink and source have the traits %v and %v, want none", ownSink.Traits, ownSource.Traits)
+	}
+}
+
+func TestConnectors_NameIsTaken(t *testing.T) {
+	_, err := newConnectors(nil, nil, connector.Entry{Name: "postgres"})
+	if err == nil {
+		t.Error("a second connector with the name postgres was accepted")
+	}
 }

@@ -118,11 +118,15 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 			return nil, errors.Join(err, store.Close())
 		}
 	}
+	delivery := program.NewSink(func(ctx context.Context, job, uid string) { d.server.ClaimSinks(ctx, job, uid) })
+	connectors, err := newConnectors(env, delivery, cfg.Connectors...)
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
 	memory := budget.New(cfg.Name, cfg.memoryBudget())
 	if d.stateLock, err = lockStateDir(cfg.stateDir()); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	delivery := program.NewSink(func(ctx context.Context, job, uid string) { d.server.ClaimSinks(ctx, job, uid) })
 	d.server, err = stateserver.New(store, stateserver.Config{
 		Memory:        memory,
 		ClientAddress: d.ClientAddress(), Credentials: creds, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout,
@@ -131,7 +135,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateDiskBytes: cfg.StateDiskBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
 		NoStandbyCopies: cfg.NoStandbyCopies, CheckpointDir: cfg.CheckpointDir,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
-		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: newConnectors(env, delivery), Delivery: delivery, Publish: cfg.Publish,
+		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: connectors, Delivery: delivery, Publish: cfg.Publish,
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
 		}),

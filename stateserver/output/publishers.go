@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/refcount"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
@@ -163,7 +164,7 @@ func (p *Publishers) Usage() (units, bytes, problems int) {
 // run publishes until the assignment has ended, again whenever the properties have changed.
 func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 	place := coordinator.MarkerPlace(d.Spec)
-	if d.Spec.GetConnector() == coordinator.ProgramConnector {
+	if traits.OfSink(d.Spec).GetInProgram() {
 		place = d.SinkID
 	}
 	readers, release, _ := w.p.readers.Get(place, func() (chan struct{}, error) { return make(chan struct{}, openUnits), nil })

@@ -51,11 +51,15 @@ func (b *planner) sourceOf(i int, s *simplev1.Step, uid string) (source.Source, 
 }
 
 func (b *planner) connectorSource(c *simplev1.ConnectorSource) (source.Source, error) {
-	src, err := b.session.cfg.Node().Source(b.session.ctx, b.job, connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties(), RowType: c.GetRowType()})
+	src, err := b.session.cfg.Node().Source(b.session.ctx, b.job, sourceSpec(c))
 	if stateful, ok := src.(source.Stateful); ok && c.GetWatermarks() != nil {
 		src = ordered{stateful}
 	}
 	return src, err
+}
+
+func sourceSpec(c *simplev1.ConnectorSource) connector.Spec {
+	return connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties(), RowType: c.GetRowType()}
 }
 
 // ordered is a source for which the program has set watermarks, and so has promised an order.

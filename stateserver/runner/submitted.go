@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
-	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
@@ -27,8 +26,10 @@ func (b *planner) runSources(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		spec, err := src.Spec()
-		boundedFiles = boundedFiles || readprogress.IsBounded(spec.Connector, spec.Properties)
+		if c := s.GetConnectorSource(); c != nil && b.session.cfg.Node().Connectors().SourceTraits(sourceSpec(c)).GetBounded() {
+			boundedFiles = true
+		}
+		_, err = src.Spec()
 		b.graph.ForwardingSource(step.UID, src, edgeRowsOf(s), b.assignerOf(i))
 		return err
 	})

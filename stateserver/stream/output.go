@@ -35,7 +35,7 @@ type outputSink struct {
 }
 
 func (s outputSink) check(b *holdfastv1.OutputBatch) error {
-	if err := spool.CheckBatch(b, len(s.spec.GetTopics())); err != nil || s.spec.GetConnector() != coordinator.KafkaConnector {
+	if err := spool.CheckBatch(b, len(s.spec.GetTopics())); err != nil || coordinator.Gathered(s.spec) {
 		return err
 	}
 	return spool.CheckKafkaTimes(b)

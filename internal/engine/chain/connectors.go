@@ -17,8 +17,11 @@ import (
 // ProgramConnector is the connector of a sink whose committed output goes back to the program.
 const ProgramConnector = "program"
 
-// nodeConnectors are the connectors besides Kafka whose output the nodes write.
-var nodeConnectors = []string{"postgres", "filesystem", ProgramConnector}
+// kafkaConnector is the connector of the sinks that take Kafka records instead of rows.
+const kafkaConnector = "kafka"
+
+// keyProperty names the key columns of a sink that upserts, whatever its connector.
+const keyProperty = "key"
 
 // ConnectorSink is a sink that a connector of the nodes writes exactly once.
 type ConnectorSink struct {
@@ -44,13 +47,13 @@ func (s ConnectorSink) Open(context.Context, sink.OpenOptions) (sink.Writer, err
 	return nil, fmt.Errorf("%w: an exactly-once sink has no writer in the program, because the nodes write its records", sink.ErrPermanent)
 }
 
-// isConnectorSink reports whether a sink, which may be nil, is written by one of nodeConnectors.
+// isConnectorSink reports whether a sink, which may be nil, is written by a connector of the nodes other than Kafka.
 func isConnectorSink(s sink.Sink) bool {
 	if IsNilValue(s) {
 		return false
 	}
 	spec, err := s.Spec()
-	return err == nil && spec.Guarantee == sink.ExactlyOnce && slices.Contains(nodeConnectors, spec.Connector)
+	return err == nil && spec.Guarantee == sink.ExactlyOnce && spec.Connector != kafkaConnector
 }
 
 // hasKey reports whether a sink, which may be nil, is a connector of the nodes that replaces rows by their keys.
@@ -59,7 +62,7 @@ func hasKey(s sink.Sink) bool {
 		return false
 	}
 	spec, _ := s.Spec() // isConnectorSink has seen that there is no error
-	return spec.Connector == "postgres" && spec.Properties["key"] != ""
+	return spec.Properties[keyProperty] != ""
 }
 
 // Appends reports whether a sink stores rows that it can never take back: files, or a table without a key.

@@ -3,7 +3,6 @@ package chain
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
@@ -49,7 +48,7 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 		if err != nil {
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}
-		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, tap: b.Task.Tap(uid), anyTime: slices.Contains(nodeConnectors, n.Sink.Spec.GetConnector())}
+		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, tap: b.Task.Tap(uid), anyTime: isConnectorSink(sk)}
 		if b.Runtime.EventTime() {
 			k.time = b.Task.Timestamp
 		}
@@ -95,7 +94,7 @@ type RecordOutput interface {
 // OpenSink opens a sink for this attempt.
 func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (RecordOutput, error) {
 	out, err := b.openOutput(uid, sk, spec)
-	if err != nil || spec.GetConnector() != "kafka" {
+	if err != nil || spec.GetConnector() != kafkaConnector {
 		return out, err
 	}
 	return &KafkaTimes{out: out}, nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -103,9 +102,6 @@ func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 		out.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 		if g.Checkpoint.GetIntervalMs() == 0 {
 			return nil, errors.New("the delivery guarantee exactly-once needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use the guarantee none")
-		}
-		if s.Connector != "kafka" && !slices.Contains(nodeConnectors, s.Connector) {
-			return nil, fmt.Errorf("the delivery guarantee exactly-once needs a connector of the nodes (kafka, %s), got %q; use at-least-once", strings.Join(nodeConnectors, ", "), s.Connector)
 		}
 	default:
 		return nil, fmt.Errorf("the delivery guarantee must be none, at-least-once or exactly-once, got %s", s.Guarantee)

@@ -84,7 +84,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
 	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec), looksAtSizes: new(atomic.Bool)}
-	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(spec)
+	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(submitted.GetSpec())
 	return r.beside(ctx, func(ctx context.Context) error {
 		for _, n := range e.Nodes {
 			if n.Sink != nil && n.Sink.Deliver != nil {

@@ -5,17 +5,13 @@ import (
 	"fmt"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// IsBounded reports whether a source reads files without watching for more.
-func IsBounded(connector string, properties map[string]string) bool {
-	return connector == "filesystem" && properties["source.monitor-interval"] == ""
-}
-
-// AllBounded reports whether all sources of a job read files without watching for more.
+// AllBounded reports whether all sources of a job are connectors of the nodes that end by themselves.
 func AllBounded(spec *holdfastv1.JobSpec) bool {
 	for _, o := range spec.GetOperators() {
-		if s := o.GetSource(); s != nil && !IsBounded(s.GetConnector(), s.GetProperties()) {
+		if s := o.GetSource(); s != nil && !traits.OfSource(s).GetBounded() {
 			return false
 		}
 	}
@@ -27,7 +23,8 @@ func AllBounded(spec *holdfastv1.JobSpec) bool {
 func Of(job *holdfastv1.JobDescription) string {
 	bounded := map[string]bool{}
 	for _, o := range job.GetSpec().GetOperators() {
-		bounded[o.GetUid()] = IsBounded(o.GetSource().GetConnector(), o.GetSource().GetProperties())
+		source := traits.OfSource(o.GetSource())
+		bounded[o.GetUid()] = source.GetBounded() && source.GetCountsBytes()
 	}
 	var read, total int64
 	for _, s := range job.GetSubtasks() {

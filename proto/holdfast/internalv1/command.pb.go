@@ -4485,6 +4485,9 @@ type RegisterNode struct {
 	// has, so that a late entry of a process that is gone changes nothing.
 	PreviousIncarnation string `protobuf:"bytes,9,opt,name=previous_incarnation,json=previousIncarnation,proto3" json:"previous_incarnation,omitempty"`
 	TimeMs              int64  `protobuf:"varint,10,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// The names of the node's connectors, sorted. From cluster version 11 on.
+	SourceConnectors []string `protobuf:"bytes,11,rep,name=source_connectors,json=sourceConnectors,proto3" json:"source_connectors,omitempty"`
+	SinkConnectors   []string `protobuf:"bytes,12,rep,name=sink_connectors,json=sinkConnectors,proto3" json:"sink_connectors,omitempty"`
 	// The node never has a vote, and comes and goes. From cluster version 6 on.
 	Agent         bool `protobuf:"varint,20,opt,name=agent,proto3" json:"agent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4589,6 +4592,20 @@ func (x *RegisterNode) GetTimeMs() int64 {
 		return x.TimeMs
 	}
 	return 0
+}
+
+func (x *RegisterNode) GetSourceConnectors() []string {
+	if x != nil {
+		return x.SourceConnectors
+	}
+	return nil
+}
+
+func (x *RegisterNode) GetSinkConnectors() []string {
+	if x != nil {
+		return x.SinkConnectors
+	}
+	return nil
 }
 
 func (x *RegisterNode) GetAgent() bool {
@@ -5371,7 +5388,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12\x12\n" +
 	"\x04died\x18\x03 \x01(\bR\x04died\x121\n" +
-	"\ain_hand\x18\x04 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\"\x87\x03\n" +
+	"\ain_hand\x18\x04 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\"\xdd\x03\n" +
 	"\fRegisterNode\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
@@ -5383,7 +5400,9 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x0estate_backends\x18\b \x03(\tR\rstateBackends\x121\n" +
 	"\x14previous_incarnation\x18\t \x01(\tR\x13previousIncarnation\x12\x17\n" +
 	"\atime_ms\x18\n" +
-	" \x01(\x03R\x06timeMs\x12\x14\n" +
+	" \x01(\x03R\x06timeMs\x12+\n" +
+	"\x11source_connectors\x18\v \x03(\tR\x10sourceConnectors\x12'\n" +
+	"\x0fsink_connectors\x18\f \x03(\tR\x0esinkConnectors\x12\x14\n" +
 	"\x05agent\x18\x14 \x01(\bR\x05agent\">\n" +
 	"\n" +
 	"ForgetNode\x12\x17\n" +

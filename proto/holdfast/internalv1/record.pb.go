@@ -2184,6 +2184,9 @@ type Node struct {
 	MaxClusterVersion uint32                 `protobuf:"varint,6,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	Incarnation       string                 `protobuf:"bytes,7,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	StateBackends     []string               `protobuf:"bytes,8,rep,name=state_backends,json=stateBackends,proto3" json:"state_backends,omitempty"`
+	// Both are empty until the node has registered at cluster version 11 or later.
+	SourceConnectors []string `protobuf:"bytes,11,rep,name=source_connectors,json=sourceConnectors,proto3" json:"source_connectors,omitempty"`
+	SinkConnectors   []string `protobuf:"bytes,12,rep,name=sink_connectors,json=sinkConnectors,proto3" json:"sink_connectors,omitempty"`
 	// RegisterNode.agent.
 	Agent         bool `protobuf:"varint,20,opt,name=agent,proto3" json:"agent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2272,6 +2275,20 @@ func (x *Node) GetIncarnation() string {
 func (x *Node) GetStateBackends() []string {
 	if x != nil {
 		return x.StateBackends
+	}
+	return nil
+}
+
+func (x *Node) GetSourceConnectors() []string {
+	if x != nil {
+		return x.SourceConnectors
+	}
+	return nil
+}
+
+func (x *Node) GetSinkConnectors() []string {
+	if x != nil {
+		return x.SinkConnectors
 	}
 	return nil
 }
@@ -2659,7 +2676,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0fSuspectedRecord\x120\n" +
 	"\x06record\x18\x01 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x12\n" +
 	"\x04ends\x18\x02 \x01(\rR\x04ends\x12\x19\n" +
-	"\bfirst_ms\x18\x03 \x01(\x03R\afirstMs\"\xb3\x02\n" +
+	"\bfirst_ms\x18\x03 \x01(\x03R\afirstMs\"\x89\x03\n" +
 	"\x04Node\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
@@ -2668,7 +2685,9 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x13min_cluster_version\x18\x05 \x01(\rR\x11minClusterVersion\x12.\n" +
 	"\x13max_cluster_version\x18\x06 \x01(\rR\x11maxClusterVersion\x12 \n" +
 	"\vincarnation\x18\a \x01(\tR\vincarnation\x12%\n" +
-	"\x0estate_backends\x18\b \x03(\tR\rstateBackends\x12\x14\n" +
+	"\x0estate_backends\x18\b \x03(\tR\rstateBackends\x12+\n" +
+	"\x11source_connectors\x18\v \x03(\tR\x10sourceConnectors\x12'\n" +
+	"\x0fsink_connectors\x18\f \x03(\tR\x0esinkConnectors\x12\x14\n" +
 	"\x05agent\x18\x14 \x01(\bR\x05agent\"o\n" +
 	"\aRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12;\n" +

@@ -2708,8 +2708,11 @@ type SourceSpec struct {
 	TopicPattern string `protobuf:"bytes,4,opt,name=topic_pattern,json=topicPattern,proto3" json:"topic_pattern,omitempty"`
 	// How often splits that were added are looked for; 0: never.
 	DiscoveryIntervalMs uint64 `protobuf:"varint,5,opt,name=discovery_interval_ms,json=discoveryIntervalMs,proto3" json:"discovery_interval_ms,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Set for a connector of the nodes, from cluster version 11 on. The node that takes the submission writes it, and ignores what a
+	// client has sent.
+	Traits        *SourceTraits `protobuf:"bytes,6,opt,name=traits,proto3" json:"traits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SourceSpec) Reset() {
@@ -2777,6 +2780,95 @@ func (x *SourceSpec) GetDiscoveryIntervalMs() uint64 {
 	return 0
 }
 
+func (x *SourceSpec) GetTraits() *SourceTraits {
+	if x != nil {
+		return x.Traits
+	}
+	return nil
+}
+
+// SourceTraits say how a source behaves, so that the cluster need not know its connector.
+type SourceTraits struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The source ends by itself. Its program exits when the job is suspended, instead of waiting for a person.
+	Bounded bool `protobuf:"varint,1,opt,name=bounded,proto3" json:"bounded,omitempty"`
+	// The records have no timestamps, unless the program assigns some.
+	Untimed bool `protobuf:"varint,2,opt,name=untimed,proto3" json:"untimed,omitempty"`
+	// The source finds its input by listing it, as in a directory.
+	Lists bool `protobuf:"varint,3,opt,name=lists,proto3" json:"lists,omitempty"`
+	// The time between two listings, or 0 if there is only one.
+	ListingIntervalMs uint64 `protobuf:"varint,4,opt,name=listing_interval_ms,json=listingIntervalMs,proto3" json:"listing_interval_ms,omitempty"`
+	// The offset of a split counts the bytes that were read.
+	CountsBytes   bool `protobuf:"varint,5,opt,name=counts_bytes,json=countsBytes,proto3" json:"counts_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SourceTraits) Reset() {
+	*x = SourceTraits{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourceTraits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourceTraits) ProtoMessage() {}
+
+func (x *SourceTraits) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourceTraits.ProtoReflect.Descriptor instead.
+func (*SourceTraits) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SourceTraits) GetBounded() bool {
+	if x != nil {
+		return x.Bounded
+	}
+	return false
+}
+
+func (x *SourceTraits) GetUntimed() bool {
+	if x != nil {
+		return x.Untimed
+	}
+	return false
+}
+
+func (x *SourceTraits) GetLists() bool {
+	if x != nil {
+		return x.Lists
+	}
+	return false
+}
+
+func (x *SourceTraits) GetListingIntervalMs() uint64 {
+	if x != nil {
+		return x.ListingIntervalMs
+	}
+	return 0
+}
+
+func (x *SourceTraits) GetCountsBytes() bool {
+	if x != nil {
+		return x.CountsBytes
+	}
+	return false
+}
+
 // SinkSpec is where the records of a sink go.
 type SinkSpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2791,14 +2883,16 @@ type SinkSpec struct {
 	Properties map[string]string `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The topics are for this job alone. With EXACTLY_ONCE, those that the job created are deleted with its state. From cluster
 	// version 6 on.
-	Managed       bool `protobuf:"varint,60,opt,name=managed,proto3" json:"managed,omitempty"`
+	Managed bool `protobuf:"varint,60,opt,name=managed,proto3" json:"managed,omitempty"`
+	// Set for a sink with EXACTLY_ONCE, in the same way as SourceSpec.traits.
+	Traits        *SinkTraits `protobuf:"bytes,5,opt,name=traits,proto3" json:"traits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SinkSpec) Reset() {
 	*x = SinkSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +2904,7 @@ func (x *SinkSpec) String() string {
 func (*SinkSpec) ProtoMessage() {}
 
 func (x *SinkSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +2917,7 @@ func (x *SinkSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkSpec.ProtoReflect.Descriptor instead.
 func (*SinkSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SinkSpec) GetConnector() string {
@@ -2861,6 +2955,113 @@ func (x *SinkSpec) GetManaged() bool {
 	return false
 }
 
+func (x *SinkSpec) GetTraits() *SinkTraits {
+	if x != nil {
+		return x.Traits
+	}
+	return nil
+}
+
+// SinkTraits say how an exactly-once sink behaves, so that the cluster need not know its connector.
+type SinkTraits struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sink has one target, and one id for all of its subtasks. Otherwise it writes Kafka records, with an id for each subtask.
+	Gathered bool `protobuf:"varint,1,opt,name=gathered,proto3" json:"gathered,omitempty"`
+	// The property that names the servers which keep the sink's marker. If it is empty, the target keeps the marker.
+	MarkerProperty string `protobuf:"bytes,2,opt,name=marker_property,json=markerProperty,proto3" json:"marker_property,omitempty"`
+	// The sink replaces rows by their keys, and deletes the rows of withdrawn results.
+	Upserts bool `protobuf:"varint,3,opt,name=upserts,proto3" json:"upserts,omitempty"`
+	// Output waits for many checkpoints until it fills a file, so it is never stored inline.
+	Rolls bool `protobuf:"varint,4,opt,name=rolls,proto3" json:"rolls,omitempty"`
+	// The sink marks partitions of time as complete, and needs the data time of its output for that.
+	CompletesPartitions bool `protobuf:"varint,5,opt,name=completes_partitions,json=completesPartitions,proto3" json:"completes_partitions,omitempty"`
+	// The output goes to a function of the job's program.
+	InProgram bool `protobuf:"varint,6,opt,name=in_program,json=inProgram,proto3" json:"in_program,omitempty"`
+	// What people call the target, such as "Table".
+	TargetNoun    string `protobuf:"bytes,7,opt,name=target_noun,json=targetNoun,proto3" json:"target_noun,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SinkTraits) Reset() {
+	*x = SinkTraits{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SinkTraits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SinkTraits) ProtoMessage() {}
+
+func (x *SinkTraits) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SinkTraits.ProtoReflect.Descriptor instead.
+func (*SinkTraits) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *SinkTraits) GetGathered() bool {
+	if x != nil {
+		return x.Gathered
+	}
+	return false
+}
+
+func (x *SinkTraits) GetMarkerProperty() string {
+	if x != nil {
+		return x.MarkerProperty
+	}
+	return ""
+}
+
+func (x *SinkTraits) GetUpserts() bool {
+	if x != nil {
+		return x.Upserts
+	}
+	return false
+}
+
+func (x *SinkTraits) GetRolls() bool {
+	if x != nil {
+		return x.Rolls
+	}
+	return false
+}
+
+func (x *SinkTraits) GetCompletesPartitions() bool {
+	if x != nil {
+		return x.CompletesPartitions
+	}
+	return false
+}
+
+func (x *SinkTraits) GetInProgram() bool {
+	if x != nil {
+		return x.InProgram
+	}
+	return false
+}
+
+func (x *SinkTraits) GetTargetNoun() string {
+	if x != nil {
+		return x.TargetNoun
+	}
+	return ""
+}
+
 // CheckpointConfig: Flink's execution.checkpointing.*.
 type CheckpointConfig struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2894,7 +3095,7 @@ type CheckpointConfig struct {
 
 func (x *CheckpointConfig) Reset() {
 	*x = CheckpointConfig{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +3107,7 @@ func (x *CheckpointConfig) String() string {
 func (*CheckpointConfig) ProtoMessage() {}
 
 func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +3120,7 @@ func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointConfig.ProtoReflect.Descriptor instead.
 func (*CheckpointConfig) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CheckpointConfig) GetIntervalMs() uint64 {
@@ -3023,7 +3224,7 @@ type RestartStrategy struct {
 
 func (x *RestartStrategy) Reset() {
 	*x = RestartStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3236,7 @@ func (x *RestartStrategy) String() string {
 func (*RestartStrategy) ProtoMessage() {}
 
 func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3249,7 @@ func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartStrategy.ProtoReflect.Descriptor instead.
 func (*RestartStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RestartStrategy) GetStrategy() isRestartStrategy_Strategy {
@@ -3130,7 +3331,7 @@ type NoRestart struct {
 
 func (x *NoRestart) Reset() {
 	*x = NoRestart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3142,7 +3343,7 @@ func (x *NoRestart) String() string {
 func (*NoRestart) ProtoMessage() {}
 
 func (x *NoRestart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3155,7 +3356,7 @@ func (x *NoRestart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoRestart.ProtoReflect.Descriptor instead.
 func (*NoRestart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 type FixedDelay struct {
@@ -3169,7 +3370,7 @@ type FixedDelay struct {
 
 func (x *FixedDelay) Reset() {
 	*x = FixedDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3181,7 +3382,7 @@ func (x *FixedDelay) String() string {
 func (*FixedDelay) ProtoMessage() {}
 
 func (x *FixedDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3194,7 +3395,7 @@ func (x *FixedDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FixedDelay.ProtoReflect.Descriptor instead.
 func (*FixedDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FixedDelay) GetAttempts() uint32 {
@@ -3226,7 +3427,7 @@ type FailureRate struct {
 
 func (x *FailureRate) Reset() {
 	*x = FailureRate{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +3439,7 @@ func (x *FailureRate) String() string {
 func (*FailureRate) ProtoMessage() {}
 
 func (x *FailureRate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +3452,7 @@ func (x *FailureRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRate.ProtoReflect.Descriptor instead.
 func (*FailureRate) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FailureRate) GetMaxFailuresPerInterval() uint32 {
@@ -3293,7 +3494,7 @@ type ExponentialDelay struct {
 
 func (x *ExponentialDelay) Reset() {
 	*x = ExponentialDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3506,7 @@ func (x *ExponentialDelay) String() string {
 func (*ExponentialDelay) ProtoMessage() {}
 
 func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3519,7 @@ func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExponentialDelay.ProtoReflect.Descriptor instead.
 func (*ExponentialDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ExponentialDelay) GetInitialBackoffMs() uint64 {
@@ -3379,7 +3580,7 @@ type StateBackend struct {
 
 func (x *StateBackend) Reset() {
 	*x = StateBackend{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3592,7 @@ func (x *StateBackend) String() string {
 func (*StateBackend) ProtoMessage() {}
 
 func (x *StateBackend) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3605,7 @@ func (x *StateBackend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateBackend.ProtoReflect.Descriptor instead.
 func (*StateBackend) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StateBackend) GetName() string {
@@ -3463,7 +3664,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3475,7 +3676,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3488,7 +3689,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SubmitRequest) GetSpec() *JobSpec {
@@ -3589,7 +3790,7 @@ type RestoreFrom struct {
 
 func (x *RestoreFrom) Reset() {
 	*x = RestoreFrom{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3802,7 @@ func (x *RestoreFrom) String() string {
 func (*RestoreFrom) ProtoMessage() {}
 
 func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3815,7 @@ func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreFrom.ProtoReflect.Descriptor instead.
 func (*RestoreFrom) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RestoreFrom) GetPath() string {
@@ -3684,7 +3885,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3696,7 +3897,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3709,7 +3910,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SubmitResponse) GetJobId() string {
@@ -3780,7 +3981,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3792,7 +3993,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3805,7 +4006,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -3837,7 +4038,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3849,7 +4050,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3862,7 +4063,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -3906,7 +4107,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3918,7 +4119,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3931,7 +4132,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -3965,7 +4166,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4178,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4191,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -4036,7 +4237,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4249,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4262,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 type ListResponse struct {
@@ -4073,7 +4274,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4286,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4299,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -4140,7 +4341,7 @@ type JobSummary struct {
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4353,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4366,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -4304,7 +4505,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4316,7 +4517,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4329,7 +4530,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -4354,7 +4555,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4567,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4580,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -4427,7 +4628,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4439,7 +4640,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4452,7 +4653,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -4533,7 +4734,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4545,7 +4746,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4558,7 +4759,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -4599,7 +4800,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4611,7 +4812,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4624,7 +4825,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -4643,7 +4844,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4655,7 +4856,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4668,7 +4869,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -4719,7 +4920,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4731,7 +4932,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4744,7 +4945,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -4890,7 +5091,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4902,7 +5103,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4915,7 +5116,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Reading) GetId() string {
@@ -4958,7 +5159,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5171,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5184,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -5015,7 +5216,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5027,7 +5228,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5040,7 +5241,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -5097,7 +5298,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5310,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5323,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -5236,7 +5437,7 @@ type SinkDescription struct {
 	// Where its output goes, which RedirectSink may have changed.
 	Topics           []string `protobuf:"bytes,14,rep,name=topics,proto3" json:"topics,omitempty"`
 	BootstrapServers string   `protobuf:"bytes,15,opt,name=bootstrap_servers,json=bootstrapServers,proto3" json:"bootstrap_servers,omitempty"`
-	// kafka, postgres, filesystem or program. For the last three, topics has the table, the directory or the operator's uid.
+	// The name of the connector. For a gathered sink, topics has the target, such as a table, a directory or the operator's uid.
 	Connector string `protobuf:"bytes,16,opt,name=connector,proto3" json:"connector,omitempty"`
 	// The database of a postgres sink.
 	Url string `protobuf:"bytes,17,opt,name=url,proto3" json:"url,omitempty"`
@@ -5244,13 +5445,15 @@ type SinkDescription struct {
 	RejectedRows uint64 `protobuf:"varint,18,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
 	// Fields without a column that were dropped because of unknown-fields: ignore.
 	DroppedFields uint64 `protobuf:"varint,19,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
+	// Absent if the sink's specification has none.
+	Traits        *SinkTraits `protobuf:"bytes,20,opt,name=traits,proto3" json:"traits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5465,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5478,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -5411,6 +5614,13 @@ func (x *SinkDescription) GetDroppedFields() uint64 {
 	return 0
 }
 
+func (x *SinkDescription) GetTraits() *SinkTraits {
+	if x != nil {
+		return x.Traits
+	}
+	return nil
+}
+
 type SubtaskDescription struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -5444,7 +5654,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5456,7 +5666,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5469,7 +5679,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -5616,7 +5826,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5628,7 +5838,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5641,7 +5851,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -5715,7 +5925,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5727,7 +5937,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5740,7 +5950,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -5861,7 +6071,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5873,7 +6083,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5886,7 +6096,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -5918,7 +6128,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5930,7 +6140,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5943,7 +6153,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StateSize) GetName() string {
@@ -6001,7 +6211,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6013,7 +6223,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6026,7 +6236,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -6107,7 +6317,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6119,7 +6329,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6132,7 +6342,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -6194,7 +6404,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6206,7 +6416,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6219,7 +6429,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Position) GetTopic() string {
@@ -6292,7 +6502,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6304,7 +6514,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6317,7 +6527,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -6352,7 +6562,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6364,7 +6574,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6377,7 +6587,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -6408,7 +6618,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6420,7 +6630,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6433,7 +6643,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -6466,7 +6676,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6478,7 +6688,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6491,7 +6701,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -6512,7 +6722,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6524,7 +6734,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6537,7 +6747,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -6564,7 +6774,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6576,7 +6786,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6589,7 +6799,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -6619,7 +6829,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6631,7 +6841,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6644,7 +6854,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -6680,7 +6890,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6692,7 +6902,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6705,7 +6915,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -6746,7 +6956,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6758,7 +6968,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6771,7 +6981,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -6821,7 +7031,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6833,7 +7043,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6846,7 +7056,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -6880,7 +7090,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6892,7 +7102,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6905,7 +7115,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -6924,7 +7134,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6936,7 +7146,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6949,7 +7159,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -6968,7 +7178,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6980,7 +7190,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6993,7 +7203,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -7016,7 +7226,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7028,7 +7238,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7041,7 +7251,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -7081,7 +7291,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7093,7 +7303,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7106,7 +7316,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -7127,7 +7337,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7139,7 +7349,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7152,7 +7362,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -7186,7 +7396,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7198,7 +7408,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7211,7 +7421,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -7239,7 +7449,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7251,7 +7461,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7264,7 +7474,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -7292,7 +7502,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7304,7 +7514,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7317,7 +7527,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -7347,7 +7557,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7359,7 +7569,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7372,7 +7582,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -7409,7 +7619,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7421,7 +7631,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7434,7 +7644,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -7498,7 +7708,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7510,7 +7720,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7523,7 +7733,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -7663,7 +7873,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7675,7 +7885,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7688,7 +7898,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -7782,7 +7992,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7794,7 +8004,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7807,7 +8017,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -7961,7 +8171,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7973,7 +8183,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7986,7 +8196,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -8089,7 +8299,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8101,7 +8311,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8114,7 +8324,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -8133,7 +8343,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8145,7 +8355,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8158,7 +8368,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -8183,7 +8393,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8195,7 +8405,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8208,7 +8418,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -8247,7 +8457,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8259,7 +8469,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8272,7 +8482,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 type RedirectSinkRequest struct {
@@ -8294,7 +8504,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8306,7 +8516,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8319,7 +8529,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -8372,7 +8582,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8384,7 +8594,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8397,7 +8607,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 type DiscardOutputRequest struct {
@@ -8416,7 +8626,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8428,7 +8638,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8441,7 +8651,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -8487,7 +8697,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8499,7 +8709,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8512,7 +8722,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 type ReadOutputRequest struct {
@@ -8529,7 +8739,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8541,7 +8751,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8554,7 +8764,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -8597,7 +8807,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8609,7 +8819,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8622,7 +8832,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -8661,7 +8871,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8673,7 +8883,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8686,7 +8896,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -8728,7 +8938,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8740,7 +8950,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8753,7 +8963,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -8782,7 +8992,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8794,7 +9004,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8807,7 +9017,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -8840,7 +9050,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8852,7 +9062,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8865,7 +9075,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -8891,7 +9101,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8903,7 +9113,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8916,7 +9126,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -8969,7 +9179,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8981,7 +9191,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8994,7 +9204,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -9036,7 +9246,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9048,7 +9258,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9061,7 +9271,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -9091,7 +9301,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9103,7 +9313,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9116,7 +9326,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -9163,7 +9373,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9175,7 +9385,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9188,7 +9398,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -9273,7 +9483,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9285,7 +9495,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9298,7 +9508,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -9317,7 +9527,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9329,7 +9539,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9342,7 +9552,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -9366,7 +9576,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9378,7 +9588,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9391,7 +9601,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -9432,7 +9642,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9444,7 +9654,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9457,7 +9667,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -9475,7 +9685,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9487,7 +9697,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9500,7 +9710,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -9639,7 +9849,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"updateType\x12:\n" +
 	"\n" +
 	"visibility\x18\x03 \x01(\x0e2\x1a.holdfast.v1.TtlVisibilityR\n" +
-	"visibility\"\xa3\x02\n" +
+	"visibility\"\xd6\x02\n" +
 	"\n" +
 	"SourceSpec\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x16\n" +
@@ -9648,10 +9858,17 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"properties\x18\x03 \x03(\v2'.holdfast.v1.SourceSpec.PropertiesEntryR\n" +
 	"properties\x12#\n" +
 	"\rtopic_pattern\x18\x04 \x01(\tR\ftopicPattern\x122\n" +
-	"\x15discovery_interval_ms\x18\x05 \x01(\x04R\x13discoveryIntervalMs\x1a=\n" +
+	"\x15discovery_interval_ms\x18\x05 \x01(\x04R\x13discoveryIntervalMs\x121\n" +
+	"\x06traits\x18\x06 \x01(\v2\x19.holdfast.v1.SourceTraitsR\x06traits\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xaf\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x01\n" +
+	"\fSourceTraits\x12\x18\n" +
+	"\abounded\x18\x01 \x01(\bR\abounded\x12\x18\n" +
+	"\auntimed\x18\x02 \x01(\bR\auntimed\x12\x14\n" +
+	"\x05lists\x18\x03 \x01(\bR\x05lists\x12.\n" +
+	"\x13listing_interval_ms\x18\x04 \x01(\x04R\x11listingIntervalMs\x12!\n" +
+	"\fcounts_bytes\x18\x05 \x01(\bR\vcountsBytes\"\xe0\x02\n" +
 	"\bSinkSpec\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x12M\n" +
@@ -9659,10 +9876,22 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"properties\x18\x04 \x03(\v2%.holdfast.v1.SinkSpec.PropertiesEntryR\n" +
 	"properties\x12\x18\n" +
-	"\amanaged\x18< \x01(\bR\amanaged\x1a=\n" +
+	"\amanaged\x18< \x01(\bR\amanaged\x12/\n" +
+	"\x06traits\x18\x05 \x01(\v2\x17.holdfast.v1.SinkTraitsR\x06traits\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa0\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf4\x01\n" +
+	"\n" +
+	"SinkTraits\x12\x1a\n" +
+	"\bgathered\x18\x01 \x01(\bR\bgathered\x12'\n" +
+	"\x0fmarker_property\x18\x02 \x01(\tR\x0emarkerProperty\x12\x18\n" +
+	"\aupserts\x18\x03 \x01(\bR\aupserts\x12\x14\n" +
+	"\x05rolls\x18\x04 \x01(\bR\x05rolls\x121\n" +
+	"\x14completes_partitions\x18\x05 \x01(\bR\x13completesPartitions\x12\x1d\n" +
+	"\n" +
+	"in_program\x18\x06 \x01(\bR\tinProgram\x12\x1f\n" +
+	"\vtarget_noun\x18\a \x01(\tR\n" +
+	"targetNoun\"\xa0\x04\n" +
 	"\x10CheckpointConfig\x12\x1f\n" +
 	"\vinterval_ms\x18\x01 \x01(\x04R\n" +
 	"intervalMs\x12/\n" +
@@ -9874,7 +10103,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	" \x01(\tR\n" +
 	"difference\x12*\n" +
 	"\x11without_output_ms\x18\v \x01(\x04R\x0fwithoutOutputMs\x12*\n" +
-	"\x06reason\x18\f \x01(\v2\x12.holdfast.v1.ErrorR\x06reason\"\xba\x04\n" +
+	"\x06reason\x18\f \x01(\v2\x12.holdfast.v1.ErrorR\x06reason\"\xeb\x04\n" +
 	"\x0fSinkDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12#\n" +
@@ -9895,7 +10124,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tconnector\x18\x10 \x01(\tR\tconnector\x12\x10\n" +
 	"\x03url\x18\x11 \x01(\tR\x03url\x12#\n" +
 	"\rrejected_rows\x18\x12 \x01(\x04R\frejectedRows\x12%\n" +
-	"\x0edropped_fields\x18\x13 \x01(\x04R\rdroppedFields\"\xb1\x05\n" +
+	"\x0edropped_fields\x18\x13 \x01(\x04R\rdroppedFields\x12/\n" +
+	"\x06traits\x18\x14 \x01(\v2\x17.holdfast.v1.SinkTraitsR\x06traits\"\xb1\x05\n" +
 	"\x12SubtaskDescription\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x122\n" +
@@ -10437,7 +10667,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 23)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 108)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 110)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -10478,120 +10708,122 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*OperatorStateDescriptor)(nil),    // 36: holdfast.v1.OperatorStateDescriptor
 	(*StateTtl)(nil),                   // 37: holdfast.v1.StateTtl
 	(*SourceSpec)(nil),                 // 38: holdfast.v1.SourceSpec
-	(*SinkSpec)(nil),                   // 39: holdfast.v1.SinkSpec
-	(*CheckpointConfig)(nil),           // 40: holdfast.v1.CheckpointConfig
-	(*RestartStrategy)(nil),            // 41: holdfast.v1.RestartStrategy
-	(*NoRestart)(nil),                  // 42: holdfast.v1.NoRestart
-	(*FixedDelay)(nil),                 // 43: holdfast.v1.FixedDelay
-	(*FailureRate)(nil),                // 44: holdfast.v1.FailureRate
-	(*ExponentialDelay)(nil),           // 45: holdfast.v1.ExponentialDelay
-	(*StateBackend)(nil),               // 46: holdfast.v1.StateBackend
-	(*SubmitRequest)(nil),              // 47: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 48: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 49: holdfast.v1.SubmitResponse
-	(*AttachRequest)(nil),              // 50: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 51: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 52: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 53: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 54: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 55: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 56: holdfast.v1.JobSummary
-	(*ReadHistoryRequest)(nil),         // 57: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 58: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 59: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 60: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 61: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 62: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 63: holdfast.v1.JobDescription
-	(*Reading)(nil),                    // 64: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 65: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 66: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 67: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 68: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 69: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 70: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 71: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 72: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 73: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 74: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 75: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 76: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 77: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 78: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 79: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 80: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 81: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 82: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 83: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 84: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 85: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 86: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 87: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 88: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 89: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 90: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 91: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 92: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 93: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 94: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 95: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 96: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 97: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 98: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 99: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 100: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 101: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 102: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 103: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 104: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 105: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 106: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 107: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 108: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 109: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 110: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 111: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 112: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 113: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 114: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 115: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 116: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 117: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 118: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 119: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 120: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 121: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 122: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 123: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 124: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 125: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 126: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 127: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 128: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 129: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 130: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 131: holdfast.v1.Error
-	(*Usage)(nil),                      // 132: holdfast.v1.Usage
-	(*Process)(nil),                    // 133: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 134: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 135: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 136: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 137: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 138: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 139: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 140: holdfast.v1.ReadLogsResponse
+	(*SourceTraits)(nil),               // 39: holdfast.v1.SourceTraits
+	(*SinkSpec)(nil),                   // 40: holdfast.v1.SinkSpec
+	(*SinkTraits)(nil),                 // 41: holdfast.v1.SinkTraits
+	(*CheckpointConfig)(nil),           // 42: holdfast.v1.CheckpointConfig
+	(*RestartStrategy)(nil),            // 43: holdfast.v1.RestartStrategy
+	(*NoRestart)(nil),                  // 44: holdfast.v1.NoRestart
+	(*FixedDelay)(nil),                 // 45: holdfast.v1.FixedDelay
+	(*FailureRate)(nil),                // 46: holdfast.v1.FailureRate
+	(*ExponentialDelay)(nil),           // 47: holdfast.v1.ExponentialDelay
+	(*StateBackend)(nil),               // 48: holdfast.v1.StateBackend
+	(*SubmitRequest)(nil),              // 49: holdfast.v1.SubmitRequest
+	(*RestoreFrom)(nil),                // 50: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 51: holdfast.v1.SubmitResponse
+	(*AttachRequest)(nil),              // 52: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 53: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 54: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 55: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 56: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 57: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 58: holdfast.v1.JobSummary
+	(*ReadHistoryRequest)(nil),         // 59: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 60: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 61: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 62: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 63: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 64: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 65: holdfast.v1.JobDescription
+	(*Reading)(nil),                    // 66: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 67: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 68: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 69: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 70: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 71: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 72: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 73: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 74: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 75: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 76: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 77: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 78: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 79: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 80: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 81: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 82: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 83: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 84: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 85: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 86: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 87: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 88: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 89: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 90: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 91: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 92: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 93: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 94: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 95: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 96: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 97: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 98: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 99: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 100: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 101: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 102: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 103: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 104: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 105: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 106: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 107: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 108: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 109: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 110: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 111: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 112: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 113: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 114: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 115: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 116: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 117: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 118: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 119: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 120: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 121: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 122: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 123: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 124: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 125: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 126: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 127: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 128: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 129: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 130: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 131: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 132: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 133: holdfast.v1.Error
+	(*Usage)(nil),                      // 134: holdfast.v1.Usage
+	(*Process)(nil),                    // 135: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 136: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 137: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 138: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 139: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 140: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 141: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 142: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	24,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
-	40,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
-	41,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
-	46,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
+	42,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
+	43,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
+	48,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
 	0,   // 4: holdfast.v1.JobSpec.record_error_action:type_name -> holdfast.v1.RecordErrorAction
 	32,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
 	34,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
 	38,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
 	36,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	39,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
+	40,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
 	31,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
 	30,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
 	25,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
@@ -10607,156 +10839,159 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	35,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	5,   // 23: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	6,   // 24: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	126, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
-	7,   // 26: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	127, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
-	10,  // 28: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
-	8,   // 29: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
-	9,   // 30: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
-	42,  // 31: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
-	43,  // 32: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
-	45,  // 33: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
-	44,  // 34: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	128, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
-	23,  // 36: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	48,  // 37: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
-	14,  // 38: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
-	13,  // 39: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	23,  // 40: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	51,  // 41: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	31,  // 42: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	34,  // 43: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	53,  // 44: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	24,  // 45: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 46: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	56,  // 47: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	11,  // 48: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	59,  // 49: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	60,  // 50: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	11,  // 51: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	15,  // 52: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	74,  // 53: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	63,  // 54: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	56,  // 55: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	23,  // 56: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	69,  // 57: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	131, // 58: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	74,  // 59: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	75,  // 60: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	68,  // 61: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	67,  // 62: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	66,  // 63: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	28,  // 64: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	33,  // 65: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	132, // 66: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	133, // 67: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	64,  // 68: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	65,  // 69: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	16,  // 70: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	131, // 71: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	131, // 72: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	12,  // 73: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	76,  // 74: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	73,  // 75: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	71,  // 76: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	70,  // 77: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	72,  // 78: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	28,  // 79: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	134, // 80: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	131, // 81: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	17,  // 82: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 83: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 84: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	18,  // 85: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	98,  // 86: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	131, // 87: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	98,  // 88: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	75,  // 89: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	96,  // 90: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	98,  // 91: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	95,  // 92: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	97,  // 93: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	97,  // 94: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	97,  // 95: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	19,  // 96: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	20,  // 97: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	100, // 98: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	131, // 99: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	21,  // 100: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	22,  // 101: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	131, // 102: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	76,  // 103: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	101, // 104: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	99,  // 105: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	33,  // 106: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	28,  // 107: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	63,  // 108: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	129, // 109: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	130, // 110: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	120, // 111: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	119, // 112: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	121, // 113: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	76,  // 114: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	123, // 115: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	47,  // 116: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	50,  // 117: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	54,  // 118: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	61,  // 119: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	57,  // 120: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	77,  // 121: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	79,  // 122: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	85,  // 123: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	83,  // 124: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	87,  // 125: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	81,  // 126: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	89,  // 127: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	91,  // 128: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	93,  // 129: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	102, // 130: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	135, // 131: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	136, // 132: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	137, // 133: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	104, // 134: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	106, // 135: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	108, // 136: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	110, // 137: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	112, // 138: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	114, // 139: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	116, // 140: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	117, // 141: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	124, // 142: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	49,  // 143: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	52,  // 144: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	55,  // 145: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	62,  // 146: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	58,  // 147: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	78,  // 148: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	80,  // 149: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	86,  // 150: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	84,  // 151: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	88,  // 152: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	82,  // 153: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	90,  // 154: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	92,  // 155: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	94,  // 156: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	103, // 157: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	138, // 158: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	139, // 159: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	140, // 160: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	105, // 161: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	107, // 162: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	109, // 163: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	111, // 164: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	113, // 165: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	115, // 166: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	122, // 167: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	118, // 168: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	125, // 169: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	143, // [143:170] is the sub-list for method output_type
-	116, // [116:143] is the sub-list for method input_type
-	116, // [116:116] is the sub-list for extension type_name
-	116, // [116:116] is the sub-list for extension extendee
-	0,   // [0:116] is the sub-list for field type_name
+	128, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	39,  // 26: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
+	7,   // 27: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	129, // 28: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	41,  // 29: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
+	10,  // 30: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
+	8,   // 31: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
+	9,   // 32: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
+	44,  // 33: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
+	45,  // 34: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
+	47,  // 35: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
+	46,  // 36: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
+	130, // 37: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	23,  // 38: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
+	50,  // 39: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	14,  // 40: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
+	13,  // 41: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
+	23,  // 42: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	53,  // 43: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	31,  // 44: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	34,  // 45: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	55,  // 46: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	24,  // 47: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 48: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	58,  // 49: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	11,  // 50: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	61,  // 51: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	62,  // 52: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	11,  // 53: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	15,  // 54: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	76,  // 55: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	65,  // 56: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	58,  // 57: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	23,  // 58: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	71,  // 59: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	133, // 60: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	76,  // 61: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	77,  // 62: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	70,  // 63: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	69,  // 64: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	68,  // 65: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	28,  // 66: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	33,  // 67: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	134, // 68: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	135, // 69: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	66,  // 70: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	67,  // 71: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	16,  // 72: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	133, // 73: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	133, // 74: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	41,  // 75: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	12,  // 76: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	78,  // 77: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	75,  // 78: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	73,  // 79: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	72,  // 80: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	74,  // 81: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	28,  // 82: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	136, // 83: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	133, // 84: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	17,  // 85: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 86: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 87: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	18,  // 88: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	100, // 89: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	133, // 90: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	100, // 91: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	77,  // 92: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	98,  // 93: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	100, // 94: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	97,  // 95: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	99,  // 96: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	99,  // 97: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	99,  // 98: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	19,  // 99: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	20,  // 100: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	102, // 101: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	133, // 102: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	21,  // 103: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	22,  // 104: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	133, // 105: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	78,  // 106: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	103, // 107: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	101, // 108: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	33,  // 109: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	28,  // 110: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	65,  // 111: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	131, // 112: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	132, // 113: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	122, // 114: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	121, // 115: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	123, // 116: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	78,  // 117: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	125, // 118: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	49,  // 119: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	52,  // 120: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	56,  // 121: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	63,  // 122: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	59,  // 123: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	79,  // 124: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	81,  // 125: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	87,  // 126: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	85,  // 127: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	89,  // 128: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	83,  // 129: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	91,  // 130: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	93,  // 131: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	95,  // 132: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	104, // 133: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	137, // 134: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	138, // 135: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	139, // 136: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	106, // 137: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	108, // 138: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	110, // 139: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	112, // 140: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	114, // 141: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	116, // 142: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	118, // 143: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	119, // 144: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	126, // 145: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	51,  // 146: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	54,  // 147: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	57,  // 148: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	64,  // 149: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	60,  // 150: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	80,  // 151: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	82,  // 152: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	88,  // 153: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	86,  // 154: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	90,  // 155: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	84,  // 156: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	92,  // 157: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	94,  // 158: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	96,  // 159: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	105, // 160: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	140, // 161: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	141, // 162: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	142, // 163: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	107, // 164: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	109, // 165: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	111, // 166: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	113, // 167: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	115, // 168: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	117, // 169: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	124, // 170: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	120, // 171: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	127, // 172: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	146, // [146:173] is the sub-list for method output_type
+	119, // [119:146] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -10767,19 +11002,19 @@ func file_holdfast_v1_job_proto_init() {
 	file_holdfast_v1_error_proto_init()
 	file_holdfast_v1_probe_proto_init()
 	file_holdfast_v1_quota_proto_init()
-	file_holdfast_v1_job_proto_msgTypes[18].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[20].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),
 		(*RestartStrategy_FixedDelay)(nil),
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[33].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[48].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[53].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[78].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[88].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[97].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[35].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[38].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[50].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[55].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[80].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[90].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[99].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -10791,7 +11026,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      23,
-			NumMessages:   108,
+			NumMessages:   110,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

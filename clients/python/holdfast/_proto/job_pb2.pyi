@@ -532,7 +532,7 @@ class StateTtl(_message.Message):
     def __init__(self, ttl_ms: _Optional[int] = ..., update_type: _Optional[_Union[TtlUpdateType, str]] = ..., visibility: _Optional[_Union[TtlVisibility, str]] = ...) -> None: ...
 
 class SourceSpec(_message.Message):
-    __slots__ = ("connector", "topics", "properties", "topic_pattern", "discovery_interval_ms")
+    __slots__ = ("connector", "topics", "properties", "topic_pattern", "discovery_interval_ms", "traits")
     class PropertiesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -545,15 +545,31 @@ class SourceSpec(_message.Message):
     PROPERTIES_FIELD_NUMBER: _ClassVar[int]
     TOPIC_PATTERN_FIELD_NUMBER: _ClassVar[int]
     DISCOVERY_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    TRAITS_FIELD_NUMBER: _ClassVar[int]
     connector: str
     topics: _containers.RepeatedScalarFieldContainer[str]
     properties: _containers.ScalarMap[str, str]
     topic_pattern: str
     discovery_interval_ms: int
-    def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., topic_pattern: _Optional[str] = ..., discovery_interval_ms: _Optional[int] = ...) -> None: ...
+    traits: SourceTraits
+    def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., topic_pattern: _Optional[str] = ..., discovery_interval_ms: _Optional[int] = ..., traits: _Optional[_Union[SourceTraits, _Mapping]] = ...) -> None: ...
+
+class SourceTraits(_message.Message):
+    __slots__ = ("bounded", "untimed", "lists", "listing_interval_ms", "counts_bytes")
+    BOUNDED_FIELD_NUMBER: _ClassVar[int]
+    UNTIMED_FIELD_NUMBER: _ClassVar[int]
+    LISTS_FIELD_NUMBER: _ClassVar[int]
+    LISTING_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    COUNTS_BYTES_FIELD_NUMBER: _ClassVar[int]
+    bounded: bool
+    untimed: bool
+    lists: bool
+    listing_interval_ms: int
+    counts_bytes: bool
+    def __init__(self, bounded: _Optional[bool] = ..., untimed: _Optional[bool] = ..., lists: _Optional[bool] = ..., listing_interval_ms: _Optional[int] = ..., counts_bytes: _Optional[bool] = ...) -> None: ...
 
 class SinkSpec(_message.Message):
-    __slots__ = ("connector", "topics", "delivery_guarantee", "properties", "managed")
+    __slots__ = ("connector", "topics", "delivery_guarantee", "properties", "managed", "traits")
     class PropertiesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -566,12 +582,32 @@ class SinkSpec(_message.Message):
     DELIVERY_GUARANTEE_FIELD_NUMBER: _ClassVar[int]
     PROPERTIES_FIELD_NUMBER: _ClassVar[int]
     MANAGED_FIELD_NUMBER: _ClassVar[int]
+    TRAITS_FIELD_NUMBER: _ClassVar[int]
     connector: str
     topics: _containers.RepeatedScalarFieldContainer[str]
     delivery_guarantee: DeliveryGuarantee
     properties: _containers.ScalarMap[str, str]
     managed: bool
-    def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., delivery_guarantee: _Optional[_Union[DeliveryGuarantee, str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., managed: _Optional[bool] = ...) -> None: ...
+    traits: SinkTraits
+    def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., delivery_guarantee: _Optional[_Union[DeliveryGuarantee, str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., managed: _Optional[bool] = ..., traits: _Optional[_Union[SinkTraits, _Mapping]] = ...) -> None: ...
+
+class SinkTraits(_message.Message):
+    __slots__ = ("gathered", "marker_property", "upserts", "rolls", "completes_partitions", "in_program", "target_noun")
+    GATHERED_FIELD_NUMBER: _ClassVar[int]
+    MARKER_PROPERTY_FIELD_NUMBER: _ClassVar[int]
+    UPSERTS_FIELD_NUMBER: _ClassVar[int]
+    ROLLS_FIELD_NUMBER: _ClassVar[int]
+    COMPLETES_PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    IN_PROGRAM_FIELD_NUMBER: _ClassVar[int]
+    TARGET_NOUN_FIELD_NUMBER: _ClassVar[int]
+    gathered: bool
+    marker_property: str
+    upserts: bool
+    rolls: bool
+    completes_partitions: bool
+    in_program: bool
+    target_noun: str
+    def __init__(self, gathered: _Optional[bool] = ..., marker_property: _Optional[str] = ..., upserts: _Optional[bool] = ..., rolls: _Optional[bool] = ..., completes_partitions: _Optional[bool] = ..., in_program: _Optional[bool] = ..., target_noun: _Optional[str] = ...) -> None: ...
 
 class CheckpointConfig(_message.Message):
     __slots__ = ("interval_ms", "mode", "timeout_ms", "num_retained", "min_pause_ms", "tolerable_failed_checkpoints", "directory", "storage", "retention", "incremental", "savepoint_directory", "inline_threshold")
@@ -985,7 +1021,7 @@ class Generation(_message.Message):
     def __init__(self, number: _Optional[int] = ..., job_id: _Optional[str] = ..., release: _Optional[str] = ..., status: _Optional[_Union[GenerationStatus, str]] = ..., submitted_ms: _Optional[int] = ..., began_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., restored_generation: _Optional[int] = ..., restored_checkpoint: _Optional[int] = ..., difference: _Optional[str] = ..., without_output_ms: _Optional[int] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ...) -> None: ...
 
 class SinkDescription(_message.Message):
-    __slots__ = ("id", "operator_uid", "subtask_index", "opened", "published", "units", "bytes", "records", "node_id", "problem", "border", "node_name", "newest", "topics", "bootstrap_servers", "connector", "url", "rejected_rows", "dropped_fields")
+    __slots__ = ("id", "operator_uid", "subtask_index", "opened", "published", "units", "bytes", "records", "node_id", "problem", "border", "node_name", "newest", "topics", "bootstrap_servers", "connector", "url", "rejected_rows", "dropped_fields", "traits")
     ID_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     SUBTASK_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -1005,6 +1041,7 @@ class SinkDescription(_message.Message):
     URL_FIELD_NUMBER: _ClassVar[int]
     REJECTED_ROWS_FIELD_NUMBER: _ClassVar[int]
     DROPPED_FIELDS_FIELD_NUMBER: _ClassVar[int]
+    TRAITS_FIELD_NUMBER: _ClassVar[int]
     id: str
     operator_uid: str
     subtask_index: int
@@ -1024,7 +1061,8 @@ class SinkDescription(_message.Message):
     url: str
     rejected_rows: int
     dropped_fields: int
-    def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[int] = ..., bytes: _Optional[int] = ..., records: _Optional[int] = ..., node_id: _Optional[str] = ..., problem: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., border: _Optional[int] = ..., node_name: _Optional[str] = ..., newest: _Optional[int] = ..., topics: _Optional[_Iterable[str]] = ..., bootstrap_servers: _Optional[str] = ..., connector: _Optional[str] = ..., url: _Optional[str] = ..., rejected_rows: _Optional[int] = ..., dropped_fields: _Optional[int] = ...) -> None: ...
+    traits: SinkTraits
+    def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[int] = ..., bytes: _Optional[int] = ..., records: _Optional[int] = ..., node_id: _Optional[str] = ..., problem: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., border: _Optional[int] = ..., node_name: _Optional[str] = ..., newest: _Optional[int] = ..., topics: _Optional[_Iterable[str]] = ..., bootstrap_servers: _Optional[str] = ..., connector: _Optional[str] = ..., url: _Optional[str] = ..., rejected_rows: _Optional[int] = ..., dropped_fields: _Optional[int] = ..., traits: _Optional[_Union[SinkTraits, _Mapping]] = ...) -> None: ...
 
 class SubtaskDescription(_message.Message):
     __slots__ = ("operator_uid", "index", "status", "attempt", "fencing_token", "last_seq", "node_id", "instance_id", "restored_checkpoint", "positions", "states", "key_group_start", "key_group_end", "process_id", "node_name", "splits", "flow", "transfer")

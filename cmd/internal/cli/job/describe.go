@@ -160,7 +160,7 @@ func descriptionTables(v descriptionView) []render.Table {
 	operators := render.Table{Header: []string{"OPERATOR", "NAME", "PARALLELISM", "SOURCE", "STATES"}, Spare: []string{"NAME", "PARALLELISM"}}
 	readsFiles := map[string]bool{}
 	for _, o := range v.Operators {
-		readsFiles[o.UID] = o.Connector == "filesystem"
+		readsFiles[o.UID] = o.countsBytes
 		source := "-"
 		if o.Connector != "" {
 			source = o.Connector + " " + strings.Join(o.Topics, ",")

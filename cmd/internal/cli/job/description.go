@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
@@ -73,6 +74,8 @@ type operatorView struct {
 	States       map[string]string `json:"states,omitempty"`
 	// OperatorStates are those without a key.
 	OperatorStates map[string]string `json:"operator_states,omitempty"`
+
+	countsBytes bool
 }
 
 type descriptionView struct {
@@ -135,6 +138,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		ov := operatorView{
 			UID: o.GetUid(), Name: o.GetName(), Parallelism: o.GetParallelism(),
 			Connector: o.GetSource().GetConnector(), Topics: o.GetSource().GetTopics(), TopicPattern: o.GetSource().GetTopicPattern(),
+			countsBytes: traits.OfSource(o.GetSource()).GetCountsBytes(),
 		}
 		for _, x := range d.GetParallelismOverrides() {
 			if x.GetOperatorUid() == o.GetUid() {

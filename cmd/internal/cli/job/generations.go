@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // generationView is one version of a program under the name of a job.
@@ -140,6 +141,8 @@ func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.Rollba
 		if err != nil {
 			return err
 		}
+		traits.Drop(was.GetSpec()) // a generation from before an upgrade of the cluster has none
+		traits.Drop(now.GetSpec())
 		if to == 0 && g.GetRelease() == release && proto.Equal(was.GetSpec(), now.GetSpec()) {
 			continue // another version is meant
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // repeatedFailure returns a failure of user code that a bounded job has had twice at the same place since a time, or nil.
@@ -46,7 +46,7 @@ func bounded(s *holdfastv1.SourceSpec) bool {
 	case coordinator.KafkaConnector:
 		return s.GetProperties()["scan.bounded.mode"] != ""
 	}
-	return readprogress.IsBounded(s.GetConnector(), s.GetProperties())
+	return traits.OfSource(s).GetBounded()
 }
 
 // clientFrames match the frames of Holdfast's clients and of the runtimes in the stack trace of each language.

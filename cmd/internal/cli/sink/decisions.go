@@ -94,7 +94,9 @@ func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, 
 		}
 		r.Properties[name] = value
 	}
-	if f.table+f.url != "" && s.Connector != "postgres" || f.path != "" && s.Connector != "filesystem" {
+	inDatabase := s.Traits.GetMarkerProperty() == "url"
+	hasPath := s.Traits.GetGathered() && !inDatabase && !s.Traits.GetInProgram()
+	if f.table+f.url != "" && !inDatabase || f.path != "" && !hasPath {
 		return nil, exit.Errorf(exit.Usage, "--table and --url are for PostgreSQL sinks and --path is for file sinks, but the sink %s is of another kind", s.ID)
 	}
 	if to := f.table + f.path; to != "" {

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // Sink is an exactly-once sink, or for Kafka one of its subtasks. Units, Records and Bytes count its unpublished output.
@@ -34,6 +35,8 @@ type Sink struct {
 	// RejectedRows were skipped or kept as dead letters. DroppedFields had no column.
 	RejectedRows  uint64 `json:"rejected_rows,omitempty"`
 	DroppedFields uint64 `json:"dropped_fields,omitempty"`
+	// Traits say which flags can redirect the sink.
+	Traits *holdfastv1.SinkTraits `json:"-"`
 }
 
 // SinkList is the output of `holdfast sink list`.
@@ -51,6 +54,7 @@ func SinksOf(list []*holdfastv1.SinkDescription) []Sink {
 			Problem: ErrorOf(s.GetProblem()), Border: s.GetBorder(),
 			Newest: s.GetNewest(), Topics: s.GetTopics(), BootstrapServers: s.GetBootstrapServers(),
 			Connector: s.GetConnector(), URL: s.GetUrl(), RejectedRows: s.GetRejectedRows(), DroppedFields: s.GetDroppedFields(),
+			Traits: traits.OfDescribedSink(s),
 		})
 	}
 	return out

@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+)
+
+// withTraits returns a copy of a submitted specification that has the traits of this node's connectors, whatever traits the client has
+// sent. Below the cluster version of traits the copy has none, and may use only the connectors that nodes recognize by name.
+func (s *Services) withTraits(submitted *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *holdfastv1.Error) {
+	spec := proto.CloneOf(submitted)
+	for _, o := range spec.GetOperators() {
+		err := s.cfg.Connectors.WriteTraits(o)
+		if err == nil && !feature.ConnectorTraits.EnabledAt(version) {
+			err = checkWithoutTraits(o, version)
+		}
+		if err != nil {
+			return nil, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC, err.Error(), "field", fieldOfConnector(o))
+		}
+	}
+	if !feature.ConnectorTraits.EnabledAt(version) {
+		traits.Drop(spec)
+	}
+	return spec, nil
+}
+
+// checkWithoutTraits refuses an operator whose connector has traits that its name does not imply.
+func checkWithoutTraits(o *holdfastv1.Operator, version uint32) error {
+	var name string
+	switch {
+	case o.GetSource().GetTraits() != nil && traits.OfSource(&holdfastv1.SourceSpec{Connector: o.Source.Connector}) == nil:
+		name = o.Source.Connector
+	case o.GetSink().GetTraits() != nil && traits.OfSink(&holdfastv1.SinkSpec{Connector: o.Sink.Connector}) == nil:
+		name = o.Sink.Connector
+	default:
+		return nil
+	}
+	return fmt.Errorf("operator %q: the connector %q needs cluster version %d, but the cluster is at version %d until all of its nodes are upgraded",
+		o.Uid, name, feature.ConnectorTraits, version)
+}
+
+func fieldOfConnector(o *holdfastv1.Operator) string {
+	if o.Sink != nil {
+		return fmt.Sprintf("operators[%q].sink", o.Uid)
+	}
+	return fmt.Sprintf("operators[%q].source", o.Uid)
+}
+
+// renewTraits replaces the traits of a sink that comes from a redirection, which may have outdated them, or from a snapshot, which anybody
+// may have written. A sink without traits stays without them.
+func (s *Services) renewTraits(k *holdfastv1.SinkSpec) *holdfastv1.Error {
+	if k.GetTraits() == nil {
+		return nil
+	}
+	renewed, err := s.cfg.Connectors.SinkTraits(k)
+	if err != nil {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "connector")
+	}
+	k.Traits = nil
+	if feature.ConnectorTraits.EnabledAt(s.node.ClusterVersion()) {
+		k.Traits = renewed
+	}
+	return nil
+}

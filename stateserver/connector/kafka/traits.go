@@ -1,0 +1,11 @@
+package kafka
+
+import (
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+)
+
+// Traits implements [connector.Sink].
+func (*Sink) Traits(connector.Spec) *holdfastv1.SinkTraits {
+	return &holdfastv1.SinkTraits{MarkerProperty: "bootstrap.servers", TargetNoun: "Topic"}
+}
