@@ -6,21 +6,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/clients/go/connector"
 	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
 // Sink writes rows to files, exactly once. Its methods return changed copies.
-type Sink struct{ to chain.ConnectorSink }
+type Sink struct{ to connector.Sink }
 
 // NewSink returns a sink that writes files into a directory. Serialize its values with holdfast.ToRow. It can also take dead letters.
 func NewSink(directory string, f format.Format) *Sink {
-	return &Sink{chain.ConnectorSink{Connector: connector, Target: urlOf(directory), Properties: f}}
+	return &Sink{*connector.NewSink(name, urlOf(directory), f)}
 }
 
 // With sets any property.
-func (s *Sink) With(property, value string) *Sink { return &Sink{s.to.With(property, value)} }
+func (s *Sink) With(property, value string) *Sink { return &Sink{*s.to.With(property, value)} }
 
 // PartitionBy writes into a subdirectory for each value of some columns or functions of time, such as "country" and "hour(at)".
 func (s *Sink) PartitionBy(parts ...string) *Sink {

@@ -9,27 +9,26 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/clients/go/connector"
 	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/internal/engine/rowcodec"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-const connector = "filesystem"
+// name is the name of the connector.
+const name = "filesystem"
 
 // Source reads the rows of files. Its methods return changed copies.
-type Source struct {
-	paths      []string
-	properties format.Format
-}
+type Source struct{ from connector.Source }
 
 // NewSource returns a source that reads a file, all files below a directory, or those that match a pattern such as "data/*.csv". It
 // reads each file once, and ends when it finds no more. Deserialize its records with holdfast.FromRow.
-func NewSource(path string, f format.Format) *Source { return &Source{[]string{urlOf(path)}, f} }
+func NewSource(path string, f format.Format) *Source {
+	return &Source{*connector.NewSource(name, urlOf(path), f)}
+}
 
 // urlOf returns a path as an absolute URL. If there is none, it returns the path, which the nodes refuse.
 func urlOf(path string) string {
@@ -42,16 +41,16 @@ func urlOf(path string) string {
 
 // WithPaths adds more files, directories or patterns.
 func (s *Source) WithPaths(paths ...string) *Source {
-	c := &Source{slices.Clone(s.paths), s.properties}
+	var urls []string
 	for _, path := range paths {
-		c.paths = append(c.paths, urlOf(path))
+		urls = append(urls, urlOf(path))
 	}
-	return c
+	return &Source{*s.from.WithPaths(urls...)}
 }
 
 // With sets any property, such as "source.splits".
 func (s *Source) With(property, value string) *Source {
-	return &Source{s.paths, s.properties.With(property, value)}
+	return &Source{*s.from.With(property, value)}
 }
 
 // Watch makes the source look for new files at an interval, and never end.
@@ -65,31 +64,17 @@ func millis(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds
 func (s *Source) WithEventTime(column string) *Source { return s.With("event-time", column) }
 
 // ForNodes returns the description of the source for the nodes. holdfast.FromSource calls it with the type of the stream.
-func (s *Source) ForNodes(row reflect.Type) *simplev1.ConnectorSource {
-	c := &simplev1.ConnectorSource{Connector: connector, Paths: s.paths, Properties: s.properties}
-	switch columns := rowcodec.Columns(row); {
-	case s.properties["columns"] != "" || columns == "":
-	case s.properties["format"] == "csv":
-		c.Properties = s.properties.WithColumns(columns)
-	default:
-		c.RowType = rowcodec.RowType(row)
-	}
-	return c
-}
+func (s *Source) ForNodes(row reflect.Type) *simplev1.ConnectorSource { return s.from.ForNodes(row) }
 
 // Spec implements source.Source.
-func (s *Source) Spec() (source.Spec, error) {
-	return source.Spec{Connector: connector, Topics: s.paths, Properties: s.properties}, nil
-}
-
-var errOnNodes = fmt.Errorf("%w: only the nodes can read a source of package filesystem; pass it to holdfast.FromSource", source.ErrPermanent)
+func (s *Source) Spec() (source.Spec, error) { return s.from.Spec() }
 
 // DiscoverSplits implements source.Source. It fails, because the nodes read the source.
-func (s *Source) DiscoverSplits(context.Context, source.DiscoverOptions) ([]source.Split, error) {
-	return nil, errOnNodes
+func (s *Source) DiscoverSplits(ctx context.Context, o source.DiscoverOptions) ([]source.Split, error) {
+	return s.from.DiscoverSplits(ctx, o)
 }
 
 // Open implements source.Source. It fails, because the nodes read the source.
-func (s *Source) Open(context.Context, source.OpenOptions) (source.Reader, error) {
-	return nil, errOnNodes
+func (s *Source) Open(ctx context.Context, o source.OpenOptions) (source.Reader, error) {
+	return s.from.Open(ctx, o)
 }

@@ -6,21 +6,21 @@ import (
 	"context"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/clients/go/connector"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
 // Sink writes rows to a table. Its methods return changed copies.
-type Sink struct{ to chain.ConnectorSink }
+type Sink struct{ to connector.Sink }
 
 // NewSink returns a sink that inserts rows into an existing table. The URL has the form postgres://user@host:5432/database, without a
 // password. Serialize its values with holdfast.ToRow.
 func NewSink(url, table string) *Sink {
-	return &Sink{chain.ConnectorSink{Connector: "postgres", Target: table}.With("url", url)}
+	return &Sink{*connector.NewSink("postgres", table, connector.Properties{"url": url})}
 }
 
 // With sets any property, such as "time-zone".
-func (s *Sink) With(property, value string) *Sink { return &Sink{s.to.With(property, value)} }
+func (s *Sink) With(property, value string) *Sink { return &Sink{*s.to.With(property, value)} }
 
 // WithKey makes the sink upsert by columns that have a unique index. A record with a nil value deletes the row that its key names:
 // see holdfast.ToDelete.

@@ -20,6 +20,8 @@ from .asynccalls import cached
 from .attach import Attached, AttachedOperator
 from .changes import ABSENT, Absent, Change, Delete
 from .committed import Committed
+from .connectorsink import ConnectorSink
+from .connectorsource import ConnectorSource
 from .cursorsource import CursorSource, Page
 from .datastream import ConnectedStreams, DataStream, DataStreamSink, KeyedStream
 from .decorators import EventTimeTimer, ProcessingTimeTimer, stateful
@@ -64,7 +66,8 @@ from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction
 __all__ = [
     "ABSENT", "Absent", "AggregateFunction", "AggregatingState", "AggregatingStateDescriptor", "Attached", "AttachedOperator",
     "Average", "BroadcastState", "CalendarWindows", "Change", "CheckpointingMode", "CoFlatMapFunction", "CoMapFunction",
-    "CoProcessFunction", "Committed", "ConnectedStreams", "Count", "Counter", "Csv", "CursorSource", "DataStream",
+    "CoProcessFunction", "Committed", "ConnectedStreams", "ConnectorSink", "ConnectorSource",
+    "Count", "Counter", "Csv", "CursorSource", "DataStream",
     "DataStreamSink", "Debezium", "Delete", "DeliveryGuarantee", "EXIT_REFUSED", "EventTimeSessionWindows", "EventTimeTimer",
     "ExecutionError", "ExternalizedCheckpointRetention", "FileSink", "FileSource", "FilterFunction", "FlatMapFunction",
     "Function", "Histogram", "HoldfastError", "JobError", "JobProgramError", "Json", "JsonDeserializationSchema",

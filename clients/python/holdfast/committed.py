@@ -53,6 +53,10 @@ class CommittedSink(ConnectorSink):
         super().__init__("program", uid, properties_of({"timeout": duration("timeout", timeout)}))
         self.uid, self._function, self._codec = uid, function, Pickled(uid)
 
+    def appends(self) -> bool:
+        """The function gets provisional values at once."""
+        return False
+
     def _cells(self, value: Any) -> Cells:
         return ((None, octets(self._codec.hold(value))),)
 

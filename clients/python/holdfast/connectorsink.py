@@ -1,4 +1,4 @@
-"""What the sinks have in common that the nodes write with a connector other than Kafka (docs/simple-mode.md, S25)."""
+"""The sink for any connector of the nodes other than Kafka (docs/simple-mode.md, S25)."""
 
 from __future__ import annotations
 
@@ -6,10 +6,14 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import msgspec
+
 from ._proto import job_pb2 as job
-from .changes import Delete
+from .changes import Change, Delete
 from .crossing import Typed
-from .rowvalues import to_row
+from .formats import Properties, properties_of
+from .rows import NULL
+from .rowvalues import to_json, to_row
 from .sinks import HostOutput, ProducerRecord
 from .stamps import Label, Withdrawal, header_of
 
@@ -17,6 +21,19 @@ Cells = Sequence[tuple[bytes | None, bytes | None]]
 """The keys and values of the records for one value of a stream."""
 Time = Callable[[], int | None]
 STAMP_BYTES = 96  # of a header with a stamp, at most
+CHANGE_MARK = b'"change"'
+"""The key of a row that was taken out of a change, and so has Debezium's forms (docs/simple-mode.md, S25)."""
+FILLER = re.compile(rb'null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*"')
+"""What Debezium puts into the columns of a deleted row that the database has not logged."""
+
+
+def _has_only_fillers(row: Any, key: Any) -> bool:
+    """Reports whether a deleted row has nothing but fillers besides the change's own key."""
+    if row is None or not isinstance(key, dict):
+        return False
+    known = {name.casefold() for name in key}
+    fields = msgspec.json.decode(to_row(row), type=dict[str, msgspec.Raw])
+    return all(name.casefold() in known or FILLER.fullmatch(bytes(field)) for name, field in fields.items())
 
 
 def uid_for(prefix: str, place: str) -> str:
@@ -38,12 +55,21 @@ class RowsCrossing(Typed):
 
 
 class ConnectorSink:
-    """A sink with the guarantee exactly-once."""
+    """Writes dataclasses or dicts exactly once with a connector of the nodes, which validate its name and its properties:
+
+        totals.sink_to(ConnectorSink("filesystem", "s3://lake/totals", {"format": "json"}))
+
+    The connector defines what a target is, such as a URL or a table. A sink with the property `key` upserts, and also takes
+    values of the classes Delete and Change. Any other sink appends."""
 
     needs_checkpoints = True
 
-    def __init__(self, connector: str, target: str, properties: dict[str, str]) -> None:
-        self._connector, self._target, self.properties = connector, target, properties
+    def __init__(self, connector: str, target: str, properties: Properties = None) -> None:
+        self._connector, self._target = connector, target
+        self.properties = properties_of({}, properties)
+        self._key = [name.strip() for name in self.properties.get("key", "").split(",") if name]
+        self._takes_changes = self.properties.get("changelog") == "true"
+        self._takes_text = self.properties.get("format") == "text"
 
     def default_uid(self) -> str:
         return uid_for(self._connector, self._target)
@@ -56,11 +82,11 @@ class ConnectorSink:
 
     def upserts(self) -> bool:
         """Reports whether the sink writes rows by their keys, and so takes withdrawals."""
-        return self._connector == "postgres" and bool(self.properties.get("key"))
+        return bool(self.properties.get("key"))
 
     def appends(self) -> bool:
         """Reports whether the sink stores rows that it can never take back."""
-        return self._connector != "program" and not self.upserts()
+        return not self.upserts()
 
     def row(self, value: Any) -> SerializedRow:
         """Serializes a value for a sink that appends."""
@@ -78,9 +104,40 @@ class ConnectorSink:
         return RowOutput(uid, cells, time)
 
     def _cells(self, value: Any) -> Cells:
+        if self._takes_text:
+            return ((None, to_json(str(value))),)
+        if type(value) in (Change, Delete) and self._key and not self._takes_changes:
+            return self._changed(value)
         if type(value) is Delete:
-            raise TypeError("only a PostgresSink with key= can delete rows")
+            raise TypeError("only a sink with a key, such as a PostgresSink with key=, can delete rows")
         return ((None, to_row(value)),)
+
+    def _changed(self, value: Any) -> Cells:
+        """Returns the deletes and upserts that apply a Delete or a Change."""
+        if type(value) is Delete:
+            return self._deletion(value.key)
+        if value.after is None:
+            if self._key_in(value.key) is None and _has_only_fillers(value.before, value.key):
+                raise ValueError(f"{self._lacks_key()}; use the source table's key, or give that table REPLICA IDENTITY FULL")
+            return self._deletion(value.key, value.before)
+        old = self._key_in(value.before)
+        moved = old is not None and self._key_in(value.after) not in (old, None)
+        return [(old, None)] * moved + [(CHANGE_MARK, to_row(value.after))]
+
+    def _deletion(self, *rows: Any) -> Cells:
+        for key in filter(None, map(self._key_in, rows)):
+            return ((key, None),)
+        raise ValueError(self._lacks_key())
+
+    def _lacks_key(self) -> str:
+        return f"a delete needs a value for each column of the sink's key: {', '.join(self._key)}"
+
+    def _key_in(self, row: Any) -> bytes | None:
+        """Returns the key columns of a row, or None if it lacks one."""
+        fields = {} if row is None else msgspec.json.decode(to_row(row), type=dict[str, msgspec.Raw])
+        folded = {name.casefold(): field for name, field in fields.items()}
+        key = {name: fields.get(name, folded.get(name.casefold(), NULL)) for name in self._key}
+        return None if NULL in key.values() else msgspec.json.encode(key)
 
 
 class RowOutput(HostOutput):

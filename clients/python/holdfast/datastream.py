@@ -283,7 +283,7 @@ class DataStream:
         return self._sink(node, lambda _: Lines(node.uid, file))
 
     def sink_to(self, sink: Any, serializer: Callable[[Any], Any] | None = None, uid: str = "") -> DataStreamSink:
-        """Writes each value to a KafkaSink, a FileSink or a PostgresSink.
+        """Writes each value to a KafkaSink, a FileSink, a PostgresSink or a ConnectorSink.
 
         For Kafka the serializer (`str` by default) returns a record's value (str or bytes), a pair of key and value, or a
         ProducerRecord. In a job with event time, a record gets the timestamp of its value unless the serializer sets one. Files,

@@ -84,7 +84,7 @@ class StreamExecutionEnvironment(Settings):
         return self
 
     def from_source(self, source: Any, deserializer: Any = None, uid: str = "") -> DataStream:
-        """Starts a stream with the records of a KafkaSource, a FileSource or a CursorSource.
+        """Starts a stream with the records of a KafkaSource, a FileSource, a ConnectorSource or a CursorSource.
 
         For a source with a format, the second argument is the class of its rows, such as a dataclass; without it they are dicts.
         For other topics it turns a confluent_kafka.Message into a value; by default the values are the text of the records.

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import copy
 import os
 from collections.abc import Iterable, Sequence
-from typing import Any
 
-from ._proto import job_pb2 as job
-from .columns import declaration, row_type_of
-from .connectorsink import Cells, ConnectorSink
+from .connectorsink import ConnectorSink
+from .connectorsource import ConnectorSource
 from .errors import JobProgramError
 from .formats import Format, Properties, duration, format_properties, properties_of
-from .rowvalues import to_json
 from .timewindows import Duration
 
 CONNECTOR = "filesystem"
@@ -26,7 +22,7 @@ def _url(path: Path) -> str:
     return text if "://" in text else "file://" + os.path.abspath(text).replace(os.sep, "/")
 
 
-class FileSource:
+class FileSource(ConnectorSource):
     """Reads the rows of a file, of all files below a directory, or of those that match a pattern, each file once:
 
         orders = env.from_source(FileSource("data/orders/*.csv", Csv(), event_time="at"), Order)
@@ -35,28 +31,13 @@ class FileSource:
     ends when it finds no more files, unless `watch` says how often to look for new ones. `event_time` names the column with the
     timestamp of each record."""
 
-    on_nodes = needs_checkpoints = has_state = True
-    row_type = ""
-
     def __init__(
         self, paths: Path | Iterable[Path], format: Format, *, watch: Duration | str | None = None,
         event_time: str | None = None, properties: Properties = None,
     ) -> None:
-        self.paths = [_url(paths)] if isinstance(paths, (str, os.PathLike)) else list(map(_url, paths))
+        urls = [_url(paths)] if isinstance(paths, (str, os.PathLike)) else list(map(_url, paths))
         options = {"source.monitor-interval": duration("watch", watch), "event-time": event_time}
-        self.properties = format_properties(format) | properties_of(options, properties)
-
-    def of_type(self, type_: Any) -> FileSource:
-        """Returns the source for a stream of a class. Its fields are the default columns of CSV, and spell those of others."""
-        typed, columns = copy.copy(self), declaration(type_)
-        if self.properties.get("columns", columns) == columns:
-            typed.row_type = row_type_of(type_)
-        if self.properties["format"] == "csv" and columns:
-            typed.properties = {"columns": columns} | self.properties
-        return typed
-
-    def spec(self) -> job.SourceSpec:
-        return job.SourceSpec(connector=CONNECTOR, topics=self.paths, properties=self.properties)
+        super().__init__(CONNECTOR, urls, format_properties(format) | properties_of(options, properties))
 
 
 class FileSink(ConnectorSink):
@@ -74,6 +55,3 @@ class FileSink(ConnectorSink):
             "sink.rolling-policy.file-size": file_size,
         }
         super().__init__(CONNECTOR, _url(directory), format_properties(format) | properties_of(options, properties))
-
-    def _cells(self, value: Any) -> Cells:
-        return ((None, to_json(str(value))),) if self.properties["format"] == "text" else super()._cells(value)

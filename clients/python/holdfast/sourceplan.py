@@ -10,10 +10,10 @@ from ._proto import job_pb2 as job
 from ._proto import simple_pb2 as simple
 from .changes import Change
 from .connectorsink import uid_for
+from .connectorsource import ConnectorSource
 from .crossing import Crossing, Pickled
 from .cursorsource import CursorSource
 from .errors import JobProgramError
-from .files import CONNECTOR, FileSource
 from .fromnodes import Records, Rows, Texts, values_of
 from .graph import Graph, Input, Node, crossing, source_nodes
 from .offsets import KafkaOffsetsInitializer
@@ -32,9 +32,13 @@ def _format(source: Any) -> str:
     return getattr(source, "properties", {}).get("format", "")
 
 
+def _has_rows(source: Any) -> bool:
+    return isinstance(source, ConnectorSource) or bool(_format(source))
+
+
 def further_uid(source: Any) -> str:
     """Returns the default uid of a source that is not the first. A number would let reordered sources swap their positions."""
-    return uid_for("source", next(iter(source.spec().topics), "")) if _format(source) else "source"
+    return uid_for("source", next(iter(source.spec().topics), "")) if _has_rows(source) else "source"
 
 
 def take_records(env: Graph, source: Node) -> Node:
@@ -43,9 +47,9 @@ def take_records(env: Graph, source: Node) -> Node:
     if given is None or isinstance(given, type) or get_origin(given):
         if _format(source.source).startswith("debezium") and parts(given)[0] is not Change:
             given = Change if given is None else Change[given]  # type: ignore[valid-type]
-        if _format(source.source) or isinstance(source.source, CursorSource):
+        if _has_rows(source.source) or isinstance(source.source, CursorSource):
             source.deserializer, source.row_type, node.row_type = None, given, given
-    if isinstance(source.source, FileSource):
+    if isinstance(source.source, ConnectorSource):
         source.source = source.source.of_type(source.row_type)
     node.read([Input(source, crossing=_reading(source, False))])
     node.build = lambda task, given, behind: node.connect(task, None)
@@ -54,7 +58,7 @@ def take_records(env: Graph, source: Node) -> Node:
 
 def _reading(node: Node, dead_letters: bool) -> Crossing:
     """Chooses how the records of a source are read. Keys and headers are sent only for a deserializer or a dead letter."""
-    own, has_rows, of_kafka = node.deserializer, bool(_format(node.source)), not isinstance(node.source, FileSource)
+    own, has_rows, of_kafka = node.deserializer, _has_rows(node.source), not isinstance(node.source, ConnectorSource)
     if isinstance(node.source, CursorSource):
         if own is not None:
             raise JobProgramError("a CursorSource returns values, and takes no deserializer: use map after it")
@@ -123,11 +127,12 @@ def _step(node: Node, whole: bool) -> simple.Step:
     if isinstance(source, CursorSource):
         polled = simple.ProgramSource(discovery_interval_ms=source.discovery_interval, watermarks=watermarks)
         return simple.Step(uid=node.uid, program_source=polled)
-    if isinstance(source, FileSource):
-        files = simple.ConnectorSource(
-            connector=CONNECTOR, paths=source.paths, properties=source.properties, watermarks=watermarks, row_type=source.row_type
+    if isinstance(source, ConnectorSource):
+        rows = simple.ConnectorSource(
+            connector=source.connector, paths=source.paths, properties=source.properties, watermarks=watermarks,
+            row_type=source.row_type,
         )
-        return simple.Step(uid=node.uid, connector_source=files)
+        return simple.Step(uid=node.uid, connector_source=rows)
     kafka = simple.KafkaSource(
         topics=source.topics, topic_pattern=source.topic_pattern, properties=source.properties, with_keys=whole,
         with_headers=whole, start=_offsets(source.starting_offsets or source.default_offsets), stop=_offsets(source.bounded),

@@ -1,8 +1,9 @@
 import { resolve, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { refuse } from "./codecs.js"
+import type { ConnectorSourceOptions } from "./connectors.js"
 import { interval, type Properties, propertiesOf, type SourceFormat } from "./formats.js"
-import type { ConnectorSink, ConnectorSource } from "./generated/simple.js"
+import type { ConnectorSink } from "./generated/simple.js"
 import type { FileSinkOptions, OperatorOptions, Path } from "./options.js"
 
 /** Which files a source reads (docs/files.md). */
@@ -25,10 +26,10 @@ function location(path: Path): string {
 const ofFormat = (format: { properties: Properties }) =>
   format?.properties ?? refuse(format, "a format of files: use csv(), jsonLines(), parquet() or textLines()")
 
-export function fileSource(options: FileSourceOptions<unknown>, timeColumn?: string): Partial<ConnectorSource> {
-  const own = { "source.monitor-interval": interval(options.watch), "event-time": timeColumn }
+export function fileSource<T>(options: FileSourceOptions<T>): ConnectorSourceOptions<T> {
+  const own = { "source.monitor-interval": interval(options.watch) }
   const properties = propertiesOf(ofFormat(options.format), own, options.properties)
-  return { connector: "filesystem", paths: [options.path].flat().map(location), properties }
+  return { ...options, connector: "filesystem", path: [options.path].flat().map(location), properties }
 }
 
 export function fileSink({ path, format, partitionBy, rollover, fileSize, properties }: FileSinkOptions<never>): ConnectorSink {

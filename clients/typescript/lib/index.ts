@@ -5,6 +5,7 @@ export type { Change } from "./changes.js"
 export { boolean, bytes, float64, int64, integer, json, string, structured } from "./codecs.js"
 export type { Codec, Encoded } from "./columns.js"
 export type { Committed } from "./committed.js"
+export type { ConnectorSinkOptions, ConnectorSourceOptions, UpsertOptions } from "./connectors.js"
 export type { CursorSource, Page, PageRequest } from "./cursors.js"
 export type { FileSourceOptions } from "./files.js"
 export type {
@@ -46,7 +47,7 @@ export {
   uuid,
 } from "./rows.js"
 export { HoldfastError, main, type RunOptions, run } from "./run.js"
-export { type EventTime, fromCursor, fromFiles, fromKafka, fromValues, type RowTime } from "./sources.js"
+export { type EventTime, fromConnector, fromCursor, fromFiles, fromKafka, fromValues, type RowTime } from "./sources.js"
 export type { Aggregate, Declaration, FoldingState, ListState, MapState, StateOptions, States, ValueState } from "./state.js"
 export { aggregating, broadcastMap, converted, list, map, operatorList, reducing, value } from "./state.js"
 export { type KeyedStream, type Stream, sideOutput, type Table, type WindowedStream } from "./stream.js"

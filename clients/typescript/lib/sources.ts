@@ -1,5 +1,6 @@
 import { duration, instant, string, structured } from "./codecs.js"
 import { type Codec, column, decode } from "./columns.js"
+import type { ConnectorSourceOptions } from "./connectors.js"
 import { type CursorSource, cursorWork } from "./cursors.js"
 import { type FileSourceOptions, fileSource } from "./files.js"
 import { propertiesOf, type SourceFormat } from "./formats.js"
@@ -8,6 +9,7 @@ import type { Instance } from "./instance.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
 import type { OperatorOptions } from "./options.js"
 import { UnreadableRow } from "./policies.js"
+import { type RowType, type UntypedRow, untypedRow } from "./rows.js"
 import { Stream, valuesOf } from "./stream.js"
 
 /** Says how a source derives event time; durations are in ms. docs/time.md explains them. */
@@ -122,10 +124,28 @@ export function fromValues<T>(
  * back until its end, unless `eventTime` has more than a `column` or a `timestamp`.
  */
 export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> }): Stream<T> {
+  return connectorRows({ ...fileSource(options), eventTime: options.eventTime }, options.format.codec)
+}
+
+/** Returns the rows that any connector of the nodes reads. */
+export function fromConnector<T = UntypedRow>(
+  options: ConnectorSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> },
+): Stream<T> {
+  return connectorRows(options, options.type ?? (untypedRow as RowType<T>))
+}
+
+function connectorRows<T>(options: ConnectorSourceOptions<T> & { eventTime?: RowTime<T> }, codec: Codec<T>): Stream<T> {
   const { column, timestamp, ...strategy } = options.eventTime ?? {}
   const ordered = Object.values(strategy).some((option) => option !== undefined)
-  const connectorSource = { ...fileSource(options, column), watermarks: ordered ? watermarks(strategy) : undefined }
-  return timed(rowsOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), options.format.codec), { timestamp })
+  const columns = options.properties?.format === "csv" ? options.type?.columns : undefined
+  const connectorSource = {
+    connector: options.connector,
+    paths: [options.path].flat(),
+    properties: propertiesOf({ columns, "event-time": column }, options.properties),
+    rowType: options.type?.columns,
+    watermarks: ordered ? watermarks(strategy) : undefined,
+  }
+  return timed(rowsOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), codec), { timestamp })
 }
 
 /** Returns the values that your own function reads page by page. They travel in the codec `format`, by default `structured()`. */

@@ -5,6 +5,7 @@ import { type Change, type Changed, changedRows } from "./changes.js"
 import { duration, float64, integer, json, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, unpack } from "./columns.js"
 import { type Committed, committedWork } from "./committed.js"
+import { type ConnectorSinkOptions, connectorRecord, connectorSink } from "./connectors.js"
 import { fileSink } from "./files.js"
 import { interval, propertiesOf, type SinkFormat } from "./formats.js"
 import { Aggregate as Builtin, type DeepPartial, Partitioning, type Step } from "./generated/simple.js"
@@ -14,7 +15,7 @@ import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
 import { keyEncoder } from "./keys.js"
 import type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction } from "./options.js"
-import { type PostgresSinkOptions, postgresRecord, postgresSink } from "./postgres.js"
+import { type PostgresSinkOptions, postgresSink } from "./postgres.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
 import { hasReferences } from "./references.js"
 import type { Row } from "./reply.js"
@@ -295,7 +296,12 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /** Inserts, upserts or deletes a row of a PostgreSQL table for each value, exactly once. A field that is undefined is absent. */
   toPostgres<R>(this: Stream<R>, options: PostgresSinkOptions<NoInfer<R>>): Sink {
-    return this.#sink(options, { connectorSink: postgresSink(options, !!changedRows(this.codec)) }, postgresRecord(options))
+    return this.toConnector(postgresSink(options))
+  }
+
+  /** Writes a row for each value with any connector of the nodes, exactly once. A field that is undefined is absent. */
+  toConnector<R>(this: Stream<R>, options: ConnectorSinkOptions<NoInfer<R>>): Sink {
+    return this.#sink(options, { connectorSink: connectorSink(options, !!changedRows(this.codec)) }, connectorRecord(options))
   }
 
   /**

@@ -29,14 +29,6 @@ type ConnectorSink struct {
 	Properties        map[string]string
 }
 
-// With returns a copy with one more property.
-func (s ConnectorSink) With(property, value string) ConnectorSink {
-	all := map[string]string{}
-	maps.Copy(all, s.Properties)
-	all[property], s.Properties = value, all
-	return s
-}
-
 // Spec implements sink.Sink.
 func (s ConnectorSink) Spec() (sink.Spec, error) {
 	return sink.Spec{Connector: s.Connector, Topics: []string{s.Target}, Guarantee: sink.ExactlyOnce, Properties: s.Properties}, nil

@@ -241,8 +241,8 @@ public class DataStream<T> {
         } else if (sink instanceof DiscardingSink<T> nowhere) {
             return filter(any -> false).addSink(nowhere);
         }
-        throw new IllegalArgumentException("expected a KafkaSink, FileSink, PostgresSink, PrintSink or DiscardingSink, and found " + sink
-                + ": give a function of your own to sinkCommitted or addSink");
+        throw new IllegalArgumentException("expected a KafkaSink, FileSink, PostgresSink, ConnectorSink, PrintSink or DiscardingSink, "
+                + "and found " + sink + ": give a function of your own to sinkCommitted or addSink");
     }
 
     /** Writes the values to Kafka. */

@@ -1,6 +1,7 @@
 package io.holdfast;
 
 import com.google.protobuf.ByteString;
+import io.holdfast.connectors.ConnectorSource;
 import io.holdfast.connectors.CursorSource;
 import io.holdfast.connectors.FileSource;
 import io.holdfast.functions.CheckpointedFunction;
@@ -12,6 +13,7 @@ import io.holdfast.functions.SourceFunction;
 import io.holdfast.kafka.*;
 import io.holdfast.kafka.KafkaSink;
 import io.holdfast.kafka.KafkaSource;
+import io.holdfast.kafka.RowDeserializationSchema;
 import io.holdfast.runtime.*;
 import io.holdfast.simple.v1.*;
 import io.holdfast.time.TimeCharacteristic;
@@ -191,9 +193,9 @@ public final class StreamExecutionEnvironment {
         if (source instanceof KafkaSource<?> kafka) {
             return fromSource((KafkaSource<T>) kafka, time, name);
         } else if (source instanceof FileSource<?> files) {
-            Node step = graph.add(new Node(List.of()));
-            step.step.setName(name).setConnectorSource(files.toProto());
-            return deserialized(step, ((FileSource<T>) files).getDeserializer()).timed(time, step);
+            return fromConnector(files.toProto(), ((FileSource<T>) files).getDeserializer(), time, name);
+        } else if (source instanceof ConnectorSource<?> rows) {
+            return fromConnector(rows.toProto(), ((ConnectorSource<T>) rows).getDeserializer(), time, name);
         } else if (source instanceof CursorSource<?> own) {
             if (own instanceof CheckpointedFunction) {
                 throw new IllegalArgumentException("a CursorSource cannot be a CheckpointedFunction: keep its state in its cursors");
@@ -201,7 +203,15 @@ public final class StreamExecutionEnvironment {
             Node step = graph.source(own, own.getProducedType(), Durations.atLeast(0, "the discovery interval", own.discoveryInterval()));
             return behind(step, (TypeInformation<T>) own.getProducedType()).name(name).timed(time, step);
         }
-        throw new IllegalArgumentException("expected a KafkaSource, a FileSource or a CursorSource, and found " + source);
+        throw new IllegalArgumentException("expected a KafkaSource, a FileSource, a ConnectorSource or a CursorSource, and found "
+                + source);
+    }
+
+    private <T> SingleOutputStreamOperator<T> fromConnector(io.holdfast.simple.v1.ConnectorSource source, RowDeserializationSchema<T> rows,
+            WatermarkStrategy<T> time, String name) {
+        Node step = graph.add(new Node(List.of()));
+        step.step.setName(name).setConnectorSource(source);
+        return deserialized(step, rows).timed(time, step);
     }
 
     /**

@@ -1,7 +1,6 @@
 package io.holdfast.connectors;
 
 import io.holdfast.runtime.Durations;
-import io.holdfast.simple.v1.ConnectorSink;
 import java.time.Duration;
 
 /**
@@ -9,10 +8,10 @@ import java.time.Duration;
  * interval has passed, or until the job ends. Methods change the sink and return it; docs/files.md has the rules.
  */
 public final class FileSink<T> implements RowSink<T> {
-    private final ConnectorSink.Builder proto = ConnectorSink.newBuilder().setConnector("filesystem");
+    private final ConnectorSink<T> sink;
 
     private FileSink(String directory, Format format) {
-        proto.setTarget(FileSource.url(directory)).putAllProperties(format.properties());
+        sink = ConnectorSink.of("filesystem", FileSource.url(directory), format.properties());
     }
 
     /** Returns a sink. A directory without a scheme is relative to the program's working directory. */
@@ -37,12 +36,12 @@ public final class FileSink<T> implements RowSink<T> {
 
     /** Sets any property of docs/connector-properties.md. */
     public FileSink<T> setProperty(String name, String value) {
-        proto.putProperties(name, value);
+        sink.setProperty(name, value);
         return this;
     }
 
     @Override
-    public ConnectorSink toProto() {
-        return proto.build();
+    public io.holdfast.simple.v1.ConnectorSink toProto() {
+        return sink.toProto();
     }
 }

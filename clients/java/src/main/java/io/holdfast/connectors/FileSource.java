@@ -3,8 +3,6 @@ package io.holdfast.connectors;
 import io.holdfast.functions.Source;
 import io.holdfast.kafka.RowDeserializationSchema;
 import io.holdfast.runtime.Durations;
-import io.holdfast.runtime.RowColumns;
-import io.holdfast.simple.v1.ConnectorSource;
 import io.holdfast.types.TypeHint;
 import java.io.File;
 import java.nio.file.Path;
@@ -16,18 +14,10 @@ import java.time.Duration;
  * source and return it; docs/files.md has the rules.
  */
 public final class FileSource<T> implements Source<T, Object, Object> {
-    private final ConnectorSource.Builder proto = ConnectorSource.newBuilder().setConnector("filesystem");
-    private final RowDeserializationSchema<T> rows;
+    private final ConnectorSource<T> source;
 
     private FileSource(String path, Format format, RowDeserializationSchema<T> rows) {
-        this.rows = rows;
-        String columns = RowColumns.declaration(rows.getRowType());
-        if (!format.name().equals("csv")) {
-            proto.setRowType(columns);
-        } else if (!columns.isEmpty()) {
-            proto.putProperties("columns", columns);
-        }
-        proto.addPaths(url(path)).putAllProperties(format.properties());
+        source = new ConnectorSource<>("filesystem", url(path), format.properties(), rows);
     }
 
     /** Returns a bounded source of records or POJOs. */
@@ -42,7 +32,7 @@ public final class FileSource<T> implements Source<T, Object, Object> {
 
     /** Adds another file, directory or pattern. */
     public FileSource<T> addPath(String path) {
-        proto.addPaths(url(path));
+        source.addPath(url(path));
         return this;
     }
 
@@ -58,18 +48,18 @@ public final class FileSource<T> implements Source<T, Object, Object> {
 
     /** Sets any property of docs/connector-properties.md. */
     public FileSource<T> setProperty(String name, String value) {
-        proto.putProperties(name, value);
+        source.setProperty(name, value);
         return this;
     }
 
     /** Returns the schema that turns the rows into values. */
     public RowDeserializationSchema<T> getDeserializer() {
-        return rows;
+        return source.getDeserializer();
     }
 
     /** Returns the source as a plan has it. */
-    public ConnectorSource toProto() {
-        return proto.build();
+    public io.holdfast.simple.v1.ConnectorSource toProto() {
+        return source.toProto();
     }
 
     /** Returns the absolute URL of a path. Nothing in it is escaped (rule S23). */

@@ -1,12 +1,14 @@
 package io.holdfast.connectors;
 
-import io.holdfast.simple.v1.ConnectorSink;
+import java.util.LinkedHashMap;
+import java.util.Map;
 
 /** Writes to an existing table. The nodes connect to the database, so the program needs no driver. docs/postgres.md has the rules. */
 public final class PostgresSink<T> implements RowSink<T> {
     /** Collects the settings of a sink. */
     public static final class Builder<T> {
-        private final ConnectorSink.Builder proto = ConnectorSink.newBuilder().setConnector("postgres");
+        private final Map<String, String> properties = new LinkedHashMap<>();
+        private String table = "";
 
         private Builder() {}
 
@@ -17,7 +19,7 @@ public final class PostgresSink<T> implements RowSink<T> {
 
         /** Sets the table, as {@code table} or {@code schema.table}. */
         public Builder<T> setTable(String table) {
-            proto.setTarget(table);
+            this.table = table;
             return this;
         }
 
@@ -33,23 +35,23 @@ public final class PostgresSink<T> implements RowSink<T> {
 
         /** Sets any property of docs/connector-properties.md. */
         public Builder<T> setProperty(String name, String value) {
-            proto.putProperties(name, value);
+            properties.put(name, value);
             return this;
         }
 
         /** Returns the sink. Later calls of this builder do not change it. */
         public PostgresSink<T> build() {
-            if (!proto.containsProperties("url") || proto.getTarget().isEmpty()) {
+            if (!properties.containsKey("url") || table.isEmpty()) {
                 throw new IllegalStateException("a PostgreSQL sink needs a database and a table: call setUrl and setTable");
             }
-            return new PostgresSink<>(proto.build());
+            return new PostgresSink<>(ConnectorSink.of("postgres", table, properties));
         }
     }
 
-    private final ConnectorSink proto;
+    private final ConnectorSink<T> sink;
 
-    private PostgresSink(ConnectorSink proto) {
-        this.proto = proto;
+    private PostgresSink(ConnectorSink<T> sink) {
+        this.sink = sink;
     }
 
     /** Begins a sink that inserts. */
@@ -58,7 +60,7 @@ public final class PostgresSink<T> implements RowSink<T> {
     }
 
     @Override
-    public ConnectorSink toProto() {
-        return proto;
+    public io.holdfast.simple.v1.ConnectorSink toProto() {
+        return sink.toProto();
     }
 }

@@ -1,10 +1,9 @@
 package io.holdfast.connectors;
 
 import io.holdfast.functions.Sink;
-import io.holdfast.simple.v1.ConnectorSink;
 
 /** A sink to which the nodes write records, POJOs or maps as rows, exactly once. It can also take dead letters. */
-public sealed interface RowSink<T> extends Sink<T> permits FileSink, PostgresSink {
+public sealed interface RowSink<T> extends Sink<T> permits ConnectorSink, FileSink, PostgresSink {
     /** Returns the sink as a plan has it. */
-    ConnectorSink toProto();
+    io.holdfast.simple.v1.ConnectorSink toProto();
 }

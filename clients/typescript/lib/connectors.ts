@@ -1,0 +1,53 @@
+// The source and the sink for any connector of the nodes. Files and PostgreSQL have typed options over them.
+import type { Change, Changed } from "./changes.js"
+import { type Properties, propertiesOf } from "./formats.js"
+import type { ConnectorSink } from "./generated/simple.js"
+import type { OperatorOptions } from "./options.js"
+import type { Row } from "./reply.js"
+import { printSinkRow } from "./rowjson.js"
+import { asObject, type RowType } from "./rows.js"
+
+/** What a source reads with a connector of the nodes, which validate the name and the properties when the job starts. */
+export interface ConnectorSourceOptions<T> extends OperatorOptions {
+  connector: string
+  /** The connector defines what a path is, such as a URL or a table. */
+  path: string | string[]
+  /** The type of the rows. Without it they are untyped. */
+  type?: RowType<T>
+  properties?: Properties
+}
+
+type ColumnOf<T> = string & ([T] extends [Change<unknown>] ? keyof Changed<T> : keyof T)
+
+/** The options of a sink whose connector can upsert. */
+export interface UpsertOptions<T> {
+  /** The columns that identify a row, as a unique index does. With a key the sink upserts, and without one it inserts. */
+  key?: ColumnOf<T> | ColumnOf<T>[]
+  /** Chooses the values that delete the row with their key. */
+  deletes?(value: T): boolean
+  /** Whether each value is a {@link Change}. It is true by default for a sink with a key and the unmapped values of `debezium()`. */
+  changelog?: boolean
+}
+
+/** Where a sink writes with a connector of the nodes, which validate the name and the properties when the job starts. */
+export interface ConnectorSinkOptions<T> extends OperatorOptions, UpsertOptions<T> {
+  connector: string
+  /** The connector defines what a target is, such as a URL or a table. */
+  target: string
+  properties?: Properties
+}
+
+export function connectorSink<T>(options: ConnectorSinkOptions<T>, getsChanges: boolean): ConnectorSink {
+  const { connector, target, key, deletes, changelog = (getsChanges && !!key) || undefined } = options
+  if (deletes && (!key?.length || changelog)) throw new TypeError("the option deletes needs a key, and rows instead of changes")
+  return { connector, target, properties: propertiesOf({ key, changelog }, options.properties) }
+}
+
+/** Returns the function that makes a record of a value: its row, or for a delete only its key. */
+export function connectorRecord<T>({ key = [], deletes }: UpsertOptions<T>): (row: Row, value: T) => undefined {
+  const names = [key].flat() as string[]
+  return (row, value) => {
+    row.value = deletes?.(value) ? null : printSinkRow(value)
+    if (row.value === null) row.key = printSinkRow(new Map(names.map((name) => [name, asObject(value)[name]])))
+  }
+}
