@@ -258,6 +258,9 @@ const ReleasedBuild = "holdfastd-released"
 // CustomBuild is a holdfastd with a state backend of its own: the example of one.
 const CustomBuild = "holdfastd-bolt"
 
+// LedgerBuild is a holdfastd with a connector of its own.
+const LedgerBuild = "holdfastd-ledger"
+
 // CrashBuild is a holdfastd with crash points: see internal/crashpoint.
 const CrashBuild = "holdfastd-crashpoints"
 
@@ -300,6 +303,7 @@ var programs = map[string]program{
 	Interpreter:                   {pkg: "./integration/generated/interpreters/go", unshipped: true},
 	NextBuild:                     {pkg: "./cmd/holdfastd", patch: "next-release"},
 	CustomBuild:                   {pkg: "./stateserver/backend/example/holdfastd-bolt", unshipped: true},
+	LedgerBuild:                   {pkg: "./integration/e2e/connectors/holdfastd-ledger", unshipped: true},
 	"holdfast":                    {pkg: "./cmd/holdfast"},
 	"holdfast-example-checkpoint": {pkg: "./clients/go/examples/checkpoint"},
 	"holdfast-example-backend":    {pkg: "./examples/serve-state", unshipped: true},

@@ -1,6 +1,6 @@
 // Command connectors is the short job in Go. The tests of this package run it, and its equivalent in each other language, while they
 // kill programs, nodes and the database. It numbers the orders of each customer, and writes them to a table and to Parquet files.
-// With the variable COPIES it is the job of copies.go instead.
+// With the variable COPIES it is the job of copies.go instead, and with CONNECTOR the job of tally.go.
 package main
 
 import (
@@ -34,6 +34,10 @@ func number(r row, count *int64, out holdfast.Collector[row]) error {
 func main() {
 	if copies := os.Getenv("COPIES"); copies != "" {
 		copyGoldenRows(copies)
+		return
+	}
+	if os.Getenv("CONNECTOR") != "" {
+		tally()
 		return
 	}
 	env := holdfast.GetExecutionEnvironment()
