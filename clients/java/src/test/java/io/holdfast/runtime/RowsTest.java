@@ -111,7 +111,8 @@ class RowsTest {
     void theTypesOfTheJdkComeBack() throws Exception {
         record Times(Duration took, Period period, OffsetDateTime offset, ZonedDateTime zoned, Instant far, OffsetTime clock) {}
 
-        record Others(DayOfWeek day, java.math.BigInteger whole, Optional<Long> count, Optional<UUID> id, Set<Character> set, double[] all) {}
+        record Others(DayOfWeek day, java.math.BigInteger whole, Optional<Long> count, Optional<UUID> id, Set<Character> set,
+                double[] all) {}
 
         String times = "{'took':'PT-1M-30.000000001S','period':'P1Y2M','offset':'2026-03-29T01:30:00+05:45',"
                 + "'zoned':'2026-03-29T01:30:00Z','far':'+10000-01-01T00:00:00Z','clock':'01:30+02:00'}";
