@@ -78,7 +78,8 @@ func (f *family) checkpoint() {
 		}
 		handles = append(handles, file(sst(st.FencingToken, n, st.Id, "new"), false), file(CheckpointDir(n)+FilePrefix(st.FencingToken, n, st.Id)+"META", false))
 		for _, h := range handles {
-			if named = append(named, directoryID(j)+"/"+h.File); !h.Shared {
+			named = append(named, directoryID(j)+"/"+h.File)
+			if !h.Shared {
 				f.stored[named[len(named)-1]] = true
 			}
 		}

@@ -22,7 +22,8 @@ func (m *Machine) subsume(j jobState) {
 		if !c.Retained {
 			continue
 		}
-		if retained++; retained > most && !pinned(c) {
+		retained++
+		if retained > most && !pinned(c) {
 			m.release(j, c)
 		}
 	}

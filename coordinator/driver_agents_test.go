@@ -111,12 +111,14 @@ func TestAgents_OlderBuildsHoldNoVersionDown(t *testing.T) {
 		t.Error("an agent that is away holds the version down")
 	}
 	for now := start; now.Before(start.Add(cfg.AgentTimeout)); now = now.Add(time.Second) {
-		if hear(now); raised(now) {
+		hear(now)
+		if raised(now) {
 			t.Fatalf("after %s an agent of an older build did not count any more", now.Sub(start))
 		}
 	}
 	now := start.Add(cfg.AgentTimeout)
-	if hear(now); !raised(now) {
+	hear(now)
+	if !raised(now) {
 		t.Errorf("after %s an agent of an older build still holds the version down", cfg.AgentTimeout)
 	}
 }

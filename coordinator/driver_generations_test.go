@@ -233,7 +233,8 @@ func TestDriver_LeaderDiesDuringATakeOver(t *testing.T) {
 		l.Must(coordinator.Flush(s, tok, 1, "a"))
 		entries := 0
 		l.applied = func() {
-			if entries++; entries == dies {
+			entries++
+			if entries == dies {
 				m, err := coordinator.RestoreMachine(l.Keyed, l.M.Records())
 				if err != nil {
 					t.Fatal(err)

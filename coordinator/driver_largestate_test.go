@@ -65,7 +65,8 @@ func (f *fleet) interval() {
 func (f *fleet) ack(st *internalv1.Subtask, n uint64) {
 	base, _ := f.M.BaseOf(st.Id)
 	ack, added := coordinator.HostAck(st.Id, st.FencingToken, n, base), 50
-	if ack.Positions[0].Partition = st.Index; base != 0 {
+	ack.Positions[0].Partition = st.Index
+	if base != 0 {
 		ack.Runs, added = []*internalv1.HandleRun{{From: 2, Count: 48}}, 2
 	}
 	for i := range added {
@@ -88,13 +89,15 @@ func TestDriver_PlacesSubtasksNearTheirFiles(t *testing.T) {
 		if of.Keeper == "" || of.Keeper == host {
 			t.Errorf("subtask %d on %s has the keeper %q", of.Subtask, host, of.Keeper)
 		}
-		if want[of.Subtask] = host; host == "n0" {
+		want[of.Subtask] = host
+		if host == "n0" {
 			want[of.Subtask] = of.Keeper
 		}
 	}
 	f.exited = []string{"job-0"}
 	for node := range f.streams {
-		if f.streams[node] = nil; node != "n0" {
+		f.streams[node] = nil
+		if node != "n0" {
 			f.slot(node, "job-0", node+"a", "new")
 			f.slot(node, "job-0", node+"b", "new")
 		}
@@ -112,7 +115,8 @@ func TestKeepers_FollowTheFiles(t *testing.T) {
 	f := newFleet(t, 8, 1, 8)
 	want := map[uint64]string{}
 	for _, of := range f.M.NamedFiles() {
-		if want[of.Subtask] = f.M.SubtaskRecord(of.Subtask).Subtask.NodeId; want[of.Subtask] == "n0" {
+		want[of.Subtask] = f.M.SubtaskRecord(of.Subtask).Subtask.NodeId
+		if want[of.Subtask] == "n0" {
 			want[of.Subtask] = of.Keeper
 		}
 	}

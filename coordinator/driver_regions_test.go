@@ -75,7 +75,8 @@ func TestDriver_LastCheckpointOfARegion(t *testing.T) {
 	l.pass(time.Second)
 	token := l.M.JobRecord("job").Vertices[0].Subtasks[0].FencingToken
 	for i, s := range l.streams["n1"] {
-		if l.pass(time.Second); l.M.JobRecord("job").Pending != nil {
+		l.pass(time.Second)
+		if l.M.JobRecord("job").Pending != nil {
 			t.Fatalf("a checkpoint began with %d subtasks at their end", i)
 		}
 		s.EndOfInputToken = token

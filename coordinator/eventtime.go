@@ -427,10 +427,12 @@ func markTables(s *holdfastv1.JobSpec, inputs []EdgeView) {
 // describeTime adds to an assignment how time works in its job.
 func describeTime(a *holdfastv1.Assign, j jobState, v vertexState) {
 	a.StrictTime = j.Spec.StrictTime
-	if a.Withdrawals = Withdraws(j.Spec); a.Withdrawals {
+	a.Withdrawals = Withdraws(j.Spec)
+	if a.Withdrawals {
 		a.MaxStateBytes = j.Spec.StateBackend.GetMemoryMaxSize()
 	}
-	if a.DataTime = hasDefinitions(j.Spec) || maxIdleLag(j.Spec) > 0; !a.DataTime {
+	a.DataTime = hasDefinitions(j.Spec) || maxIdleLag(j.Spec) > 0
+	if !a.DataTime {
 		return
 	}
 	a.LoadsTable = hasSource(v) && tableReaders(j.Spec)[v.OperatorUid]

@@ -524,7 +524,8 @@ func TestGenerations_AreBounded(t *testing.T) {
 		l.Must(TakeOver(old, next, l.M.byID[old].LatestCompleted))
 		s := l.M.SubtasksOf(next)[0]
 		l.Must(Ready(s, l.loaded(s, next), 1, l.Must(Begin(next)).CheckpointId, int64(102+i)))
-		if old = next; i == 450 {
+		old = next
+		if i == 450 {
 			jobs, records, states = size()
 		}
 	}

@@ -22,7 +22,8 @@ const (
 
 // keepState keeps what a job that ends has completed.
 func (m *Machine) keepState(j jobState) {
-	if j.StateKept = m.Has(feature.KeptState) && m.leavesAnything(j); !j.StateKept {
+	j.StateKept = m.Has(feature.KeptState) && m.leavesAnything(j)
+	if !j.StateKept {
 		return
 	}
 	ForSubtasks(j, func(v vertexState, st subtaskState) {

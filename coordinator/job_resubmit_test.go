@@ -91,7 +91,8 @@ func TestAgain_NewReleaseOfAStoppedJob(t *testing.T) {
 		c := Submit(CounterSpec("count"), "", "again")
 		c.GetSubmitJob().Release = "one"
 		l.Refused(c, Terminated)
-		if c.GetSubmitJob().Release = "two"; ending == "cancelled" {
+		c.GetSubmitJob().Release = "two"
+		if ending == "cancelled" {
 			l.Refused(c, Terminated)
 			continue
 		}

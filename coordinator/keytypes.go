@@ -73,7 +73,8 @@ func (m *Machine) continueKeyTypes(j, from jobState) {
 	if c := remembered(from, r.CheckpointId); r.From.GetJob() == from.JobId && c != nil {
 		seen = SeenKeyTypes(c)
 	}
-	if r.KeyTypes = nil; r.CheckpointId != 0 {
+	r.KeyTypes = nil
+	if r.CheckpointId != 0 {
 		r.KeyTypes = RestoredKeyTypes(from.Spec.Operators, j.Spec.Operators, seen)
 	}
 }

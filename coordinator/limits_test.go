@@ -27,7 +27,8 @@ func TestNameState_SaysHowToContinue(t *testing.T) {
 	}
 	l.M.clusterVersion = 3 // where older builds have the same state
 	old := Failure(holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE, "large", "state_id", "1", "key", `"busy"`)
-	if l.M.nameState(l.M.bySubtask[s], old); old.Message != `state "count" of operator "counter": large` || old.Metadata["key"] != "" {
+	l.M.nameState(l.M.bySubtask[s], old)
+	if old.Message != `state "count" of operator "counter": large` || old.Metadata["key"] != "" {
 		t.Errorf("at version 3: %v", old)
 	}
 }

@@ -151,7 +151,8 @@ func (m *Machine) commonBackends(known []string) []string {
 func describeBackends(names []string) string {
 	out := make([]string, len(names))
 	for i, n := range names {
-		if out[i] = n; oldNames[n] != "" {
+		out[i] = n
+		if oldNames[n] != "" {
 			out[i] = fmt.Sprintf("%s (or %s)", n, oldNames[n])
 		}
 	}

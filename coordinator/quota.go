@@ -69,7 +69,8 @@ func withQuota(quotas []*holdfastv1.Quota, q *holdfastv1.Quota, clear bool) []*h
 		}
 		quotas = slices.Delete(quotas, i, i+1)
 	}
-	if proto.Merge(next, q); cmp.Or(next.LogBytes, next.StorageBytes, next.Subtasks) == nil {
+	proto.Merge(next, q)
+	if cmp.Or(next.LogBytes, next.StorageBytes, next.Subtasks) == nil {
 		return quotas
 	}
 	return slices.Insert(quotas, i, next)

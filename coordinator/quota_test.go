@@ -72,7 +72,8 @@ func TestQuota_SubtasksAreRefusedAtTheDoor(t *testing.T) {
 	l.Must(SetQuota(&holdfastv1.Quota{Subject: "user:alice", Subtasks: new(uint64(1))}, false))
 	next := l.Deploy(CounterSpec("a"), "2", "a2")
 	next.GetSubmitJob().User = "bob"
-	if l.Must(next); l.M.byID["a2"].Owner != "alice" {
+	l.Must(next)
+	if l.M.byID["a2"].Owner != "alice" {
 		t.Errorf("the new version belongs to %q", l.M.byID["a2"].Owner)
 	}
 	l.Refused(RescaleJob("b", "b2", &holdfastv1.ParallelismOverride{OperatorUid: "source", Parallelism: 2, Declared: 1}), OverQuota)

@@ -86,7 +86,8 @@ func (m *Machine) packed(j jobState, s sinkState, pack *holdfastv1.OutputUnit) *
 // Discards returns the units that have discarded records, including those in packs.
 func Discards(entries []*holdfastv1.OutputUnit) (units []*holdfastv1.OutputUnit) {
 	for _, u := range entries {
-		if units = append(units, u.Pack.GetDiscarded()...); len(u.Discarded) > 0 {
+		units = append(units, u.Pack.GetDiscarded()...)
+		if len(u.Discarded) > 0 {
 			units = append(units, u)
 		}
 	}

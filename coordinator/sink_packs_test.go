@@ -114,7 +114,8 @@ func TestK6_DiscardedRecordsSurvivePacking(t *testing.T) {
 		t.Errorf("discarding up to the middle of a pack: got %v, want a refusal", e)
 	}
 	s.Problem = Failure(markerLost, "stopped", "checkpoint", "2")
-	if l.Must(discard(2)); s.Published != 2 || len(s.Units) != 1 {
+	l.Must(discard(2))
+	if s.Published != 2 || len(s.Units) != 1 {
 		t.Errorf("after discarding up to the checkpoint that the sink stopped at, it is %v", s)
 	}
 }

@@ -38,7 +38,8 @@ func (m *Machine) makeUnits(j jobState, p *holdfastv1.Checkpoint) {
 // takeOutputs removes the acknowledged outputs from a job, and returns the complete ones by sink id, in the order of the subtasks.
 func (m *Machine) takeOutputs(j jobState, p *holdfastv1.Checkpoint) map[string][]*internalv1.SinkOutputHandle {
 	acked := j.AckedOutputs
-	if j.AckedOutputs = nil; len(acked) == 0 {
+	j.AckedOutputs = nil
+	if len(acked) == 0 {
 		return nil
 	}
 	acks := make(map[uint64]*holdfastv1.SubtaskAck, len(p.Acks))
@@ -107,7 +108,8 @@ func unitOf(n, prev uint64, before []byte, outputs []*internalv1.SinkOutputHandl
 			hashes.Write(o.Content.Sha256)
 		}
 	}
-	if u.Sha256 = hashes.Sum(nil); len(u.Parts) <= 1 {
+	u.Sha256 = hashes.Sum(nil)
+	if len(u.Parts) <= 1 {
 		u.Parts, u.Content, u.Sha256 = nil, contentOf(only), only.Sha256
 	}
 	u.SequenceSha256 = sequenceHash(before, n, u.Sha256)

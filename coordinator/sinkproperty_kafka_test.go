@@ -180,7 +180,8 @@ func (w *sinkWorld) goOn(p *sinkPublisher, commit func(*kafkaCommit, *internalv1
 		return
 	}
 	v, ok := w.M.PublicationOf(p.job, p.sink, p.token)
-	if p.last, p.known, p.over = v, ok, !ok; ok && !w.follow(p, v, commit) {
+	p.last, p.known, p.over = v, ok, !ok
+	if ok && !w.follow(p, v, commit) {
 		w.r.Fatalf("the publisher %d of %s in job %s finds the marker %d and does not know it; it has published %d, and the units %v up to %d (E10)",
 			p.token, p.sink, p.job, p.marker.marker, v.Published, v.Units, v.Newest)
 	}
@@ -249,7 +250,8 @@ func (w *sinkWorld) settle() {
 				break
 			}
 			sent := len(w.frames)
-			if p.last, p.known = w.M.PublicationOf(p.job, p.sink, p.token); !p.known {
+			p.last, p.known = w.M.PublicationOf(p.job, p.sink, p.token)
+			if !p.known {
 				break
 			}
 			w.stepPublisher(p, w.commit)

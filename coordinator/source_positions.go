@@ -49,7 +49,8 @@ func (o *origins) short(topic string, topicID []byte, cluster string) ([]byte, s
 func ShortenPositions(ps []*holdfastv1.Position, clusterVersion uint32) {
 	var o origins
 	for _, p := range ps {
-		if p.TopicId, p.ClusterId = o.short(p.Topic, p.TopicId, p.ClusterId); !feature.TopicIdentity.EnabledAt(clusterVersion) {
+		p.TopicId, p.ClusterId = o.short(p.Topic, p.TopicId, p.ClusterId)
+		if !feature.TopicIdentity.EnabledAt(clusterVersion) {
 			p.TopicId, p.ClusterId = nil, ""
 		}
 	}
@@ -67,7 +68,8 @@ func FillSplits(splits []*holdfastv1.Split) {
 func ShortenSplits(splits []*holdfastv1.Split, clusterVersion uint32) {
 	var o origins
 	for _, s := range splits {
-		if s.TopicId, s.ClusterId = o.short(s.Topic, s.TopicId, s.ClusterId); !feature.TopicIdentity.EnabledAt(clusterVersion) {
+		s.TopicId, s.ClusterId = o.short(s.Topic, s.TopicId, s.ClusterId)
+		if !feature.TopicIdentity.EnabledAt(clusterVersion) {
 			s.TopicId, s.ClusterId, s.LeaderEpoch = nil, "", nil
 		}
 	}

@@ -73,7 +73,8 @@ func forgetLostHosts(j jobState, p *holdfastv1.Checkpoint) {
 			return a.SubtaskId == st.Id && moved(startSplits(j, v, st), a.Positions)
 		})
 	})
-	if j.LostHosts.Checkpointed = true; progress {
+	j.LostHosts.Checkpointed = true
+	if progress {
 		j.LostHosts = nil
 	}
 }

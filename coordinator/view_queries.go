@@ -107,7 +107,8 @@ func (view *View) committedSource(j jobState, uid, name string) (s StateSource, 
 			fmt.Sprintf("job %q runs without checkpoints, so it has no committed state; enable checkpoints, or query live state", j.Spec.Name))
 	}
 	owner, from := j, j.Restore.GetFrom()
-	switch s.CheckpointID = cmp.Or(j.LatestCompleted, j.Restore.GetCheckpointId()); {
+	s.CheckpointID = cmp.Or(j.LatestCompleted, j.Restore.GetCheckpointId())
+	switch {
 	case s.CheckpointID == 0:
 		return s, nil
 	case j.LatestCompleted != 0:

@@ -76,7 +76,8 @@ func TestAgents_ExchangeRecords(t *testing.T) {
 		for _, st := range c.MustDescribe(job).Subtasks {
 			hosts = append(hosts, c.NodeIndex(st.NodeId))
 		}
-		if slices.Sort(hosts); !slices.Equal(slices.Compact(hosts), agents) {
+		slices.Sort(hosts)
+		if !slices.Equal(slices.Compact(hosts), agents) {
 			return fmt.Errorf("they are on the nodes %v, and the agents are %v", hosts, agents)
 		}
 		return nil

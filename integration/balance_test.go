@@ -108,7 +108,8 @@ func (b *balanced) unharmed(jobs ...string) {
 		newest := map[string]int{}
 		for _, r := range b.broker.Records(job) {
 			key, _, _ := strings.Cut(r.Value, " ")
-			if newest[key]++; r.Value != fmt.Sprint(key, " ", newest[key]) {
+			newest[key]++
+			if r.Value != fmt.Sprint(key, " ", newest[key]) {
 				b.t.Fatalf("%s has put out %q as number %d", job, r.Value, newest[key])
 			}
 		}

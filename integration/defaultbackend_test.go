@@ -77,7 +77,8 @@ func TestDefaultBackend_OfNewJobs(t *testing.T) {
 func TestDefaultBackend_ChangesOnlyWithTheNextVersion(t *testing.T) {
 	version, hasDirectory := uint64(9), true
 	c := harness.InProcess(t, harness.Options{Size: 1, Tune: func(n harness.Node, cfg *daemon.Config) {
-		if cfg.MaxClusterVersion = version; hasDirectory {
+		cfg.MaxClusterVersion = version
+		if hasDirectory {
 			withNodeDirectory(n, cfg)
 		}
 	}})

@@ -141,7 +141,8 @@ func everydayChanges(brokers []string) []struct {
 		{"the sink's topic", func(r *wordcount) { r.output = "counts-2" }, ""},
 		{"the parallelism", func(r *wordcount) { r.parallelism = 2 }, ""},
 		{"the state backend", func(r *wordcount) {
-			if r.backend = (holdfast.RocksDBStateBackend{}); r.ttl {
+			r.backend = (holdfast.RocksDBStateBackend{})
+			if r.ttl {
 				r.backend = holdfast.MemoryStateBackend{MaxSize: 8 << 20}
 			}
 		}, ""},
@@ -218,7 +219,8 @@ func TestEveryday_OneChange(t *testing.T) {
 			for i, change := range everydayChanges(brokers) {
 				log := &logText{}
 				subtasks := release.parallelism
-				if change.do(&release); subtasks == release.parallelism { // else it is the same version, rescaled
+				change.do(&release)
+				if subtasks == release.parallelism { // else it is the same version, rescaled
 					generation++
 				}
 				if i%2 == 0 {

@@ -135,7 +135,8 @@ func (c *visited) replace(what string, change func(context.Context, holdfastv1.J
 	for _, a := range first.Acks {
 		uploaded += a.UploadedBytes
 	}
-	if c.t.Logf("%s: checkpoint %d uploaded %d bytes", what, first.Id, uploaded); uploaded >= visitedBytes*9/10 {
+	c.t.Logf("%s: checkpoint %d uploaded %d bytes", what, first.Id, uploaded)
+	if uploaded >= visitedBytes*9/10 {
 		c.t.Errorf("%s has copied the state", what)
 	}
 	c.round()

@@ -52,7 +52,8 @@ func TestShuffle_PublishesOnce(t *testing.T) {
 	c.Until("every record to be published", func() error {
 		times := map[harness.Output]int{}
 		for _, r := range b.Records(target.Topic) {
-			if times[r]++; times[r] > 1 {
+			times[r]++
+			if times[r] > 1 {
 				return harness.Stop("%v was published twice", r)
 			}
 		}

@@ -74,7 +74,8 @@ func (j *slowJob) waitCheckpoints(t *testing.T, done chan error) {
 	n := uint64(0)
 	for range 4 {
 		k := j.c.WaitCheckpoint(j.name, n)
-		if n = k.Id; k.EndedMs-k.TriggeredMs > 2000 {
+		n = k.Id
+		if k.EndedMs-k.TriggeredMs > 2000 {
 			t.Errorf("checkpoint %d took %d ms", n, k.EndedMs-k.TriggeredMs)
 		}
 	}

@@ -64,7 +64,8 @@ func TestBoundEntries(t *testing.T) {
 		{3, maxAppendBytes + 1, 1},
 	} {
 		args := &raft.AppendEntriesRequest{Entries: entriesOf(1, c.entries, 1, c.bytes)}
-		if boundEntries(args); len(args.Entries) != c.want {
+		boundEntries(args)
+		if len(args.Entries) != c.want {
 			t.Errorf("%d entries of %d bytes: %d are sent, want %d", c.entries, c.bytes, len(args.Entries), c.want)
 		}
 	}

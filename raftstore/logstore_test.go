@@ -70,7 +70,8 @@ type fullDisk struct {
 }
 
 func (d *fullDisk) DeleteRange(first, last uint64) error {
-	if d.left--; d.left < 0 {
+	d.left--
+	if d.left < 0 {
 		return errBroken
 	}
 	return d.diskStore.DeleteRange(first, last)

@@ -55,7 +55,8 @@ func TestLull_WakesTheReplicator(t *testing.T) {
 			if returned() {
 				t.Fatal("the replicator does not sleep, although its follower knows everything")
 			}
-			if happen(p.lull); !returned() {
+			happen(p.lull)
+			if !returned() {
 				t.Errorf("the replicator still sleeps after %s", name)
 			}
 			if !inBubble(tell)() || p.unread.Load() != 1 {
@@ -106,7 +107,8 @@ func TestLull_HoldsHeartbeatsOnlyAtRest(t *testing.T) {
 			if returned() {
 				t.Fatalf("case %d: a heartbeat is not held although the cluster is at rest", i)
 			}
-			if happen(); !returned() {
+			happen()
+			if !returned() {
 				t.Fatalf("case %d: the heartbeat is still held", i)
 			}
 		}

@@ -242,7 +242,8 @@ func boundCommit(args *raft.AppendEntriesRequest) {
 func boundEntries(args *raft.AppendEntriesRequest) {
 	bytes := 0
 	for i, l := range args.Entries {
-		if bytes += len(l.Data); i > 0 && bytes > maxAppendBytes {
+		bytes += len(l.Data)
+		if i > 0 && bytes > maxAppendBytes {
 			args.Entries = args.Entries[:i]
 			return
 		}

@@ -53,7 +53,8 @@ func (w *watchdog) tick() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, op := range w.ops {
-		if op.ticks++; op.ticks > watchdogTicks {
+		op.ticks++
+		if op.ticks > watchdogTicks {
 			return op.name
 		}
 	}

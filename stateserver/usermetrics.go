@@ -40,7 +40,8 @@ func collectUserCode(ch chan<- prometheus.Metric, job, subtask string, f stream.
 		case *holdfastv1.Metric_Histogram:
 			h, count, cumulative := v.Histogram, uint64(0), map[float64]uint64{}
 			for i, n := range h.Counts {
-				if count += n; i < len(h.Bounds) {
+				count += n
+				if i < len(h.Bounds) {
 					cumulative[h.Bounds[i]] = count
 				}
 			}

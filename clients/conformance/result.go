@@ -39,7 +39,8 @@ func (l Language) Hold(t *testing.T, level, scenario string, run func(testing.TB
 			t.Error(err)
 		}
 	})
-	if result.Excluded = excluded[scenario]; result.Excluded == "" {
+	result.Excluded = excluded[scenario]
+	if result.Excluded == "" {
 		run(t)
 		return
 	}

@@ -72,7 +72,8 @@ func (c *cache[K, V]) entry(ctx context.Context, key K) (_ *cacheEntry[K, V], is
 		c.byUse.Remove(at)
 	}
 	e := &cacheEntry[K, V]{key: key, ctx: ctx, done: make(chan struct{})}
-	if c.byKey[key] = c.byUse.PushFront(e); c.byUse.Len() > c.size {
+	c.byKey[key] = c.byUse.PushFront(e)
+	if c.byUse.Len() > c.size {
 		delete(c.byKey, c.byUse.Remove(c.byUse.Back()).(*cacheEntry[K, V]).key)
 	}
 	return e, true

@@ -15,7 +15,8 @@ func TestCached_LoadsOnlyWhatItLacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		loaded := ""
 		get := Cached(func(_ context.Context, key rune) (rune, error) {
-			if loaded += string(key); key == '!' {
+			loaded += string(key)
+			if key == '!' {
 				return 0, io.EOF
 			}
 			return key + 1, nil

@@ -40,7 +40,8 @@ func (b Committed[T]) ValueID(i int) string {
 // Reject reports that value i can never be written. If the function then returns nil, the job's action for failed records applies to
 // that value. Reject is safe for concurrent use.
 func (b Committed[T]) Reject(i int, reason string) {
-	if _ = b.Values[i]; b.reject != nil {
+	_ = b.Values[i]
+	if b.reject != nil {
 		b.reject(i, reason)
 	}
 }

@@ -35,7 +35,8 @@ func ExampleFlatMapWithState() {
 	orders := holdfasttest.NewInput[Order](test)
 
 	second := holdfast.FlatMapWithState(holdfast.KeyBy(orders.Stream, customer), "second", func(o Order, odd *bool, out holdfast.Collector[string]) error {
-		if *odd = !*odd; !*odd {
+		*odd = !*odd
+		if !*odd {
 			out.Collect(o.Item)
 		}
 		return nil

@@ -31,7 +31,8 @@ func TestInstructions_Counter(t *testing.T) {
 		env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses...), holdfast.WithLogger(slog.New(slog.DiscardHandler)))
 		records := 0
 		values := holdfast.FromSource(env, "source", &few{newReady(1<<16, 8*fewRecords), fewRecords}, func(r holdfast.Record) ([]byte, error) {
-			if records++; records%fewRecords == 1 {
+			records++
+			if records%fewRecords == 1 {
 				m.Begin()
 			}
 			return r.Value, nil
@@ -119,15 +120,18 @@ func TestInstructions_ExactlyOnceSink(t *testing.T) {
 		const first = 8 * fewRecords
 		read, written := 0, 0
 		values := holdfast.FromSource(env, "source", &few{newReady(1<<16, 2*first), first}, func(r holdfast.Record) ([]byte, error) {
-			if read++; read > first && read%fewRecords == 1 {
+			read++
+			if read > first && read%fewRecords == 1 {
 				m.Begin()
 			}
 			return r.Value, nil
 		})
 		holdfast.SinkTo(values, "sink", publishedSink{[]string{"out"}}, func(v []byte, r *sink.Record) error {
 			r.Value = v
-			if written++; written%fewRecords == 0 {
-				if m.End(); !m.More() {
+			written++
+			if written%fewRecords == 0 {
+				m.End()
+				if !m.More() {
 					stop() // the job would wait an hour for its last checkpoint
 				}
 			}
@@ -148,7 +152,8 @@ type metered struct {
 
 func (c *metered) FlatMap(v []byte, out holdfast.Collector[string]) error {
 	err := c.silent.FlatMap(v, out)
-	if c.records++; c.records%fewRecords == 0 {
+	c.records++
+	if c.records%fewRecords == 0 {
 		c.meter.End()
 	}
 	return err

@@ -205,7 +205,8 @@ func storedText(t *testing.T, state int, stored string) string {
 		for len(rest) > 0 {
 			e, next, err := statevalue.NextEntry(rest, timed)
 			require.NoError(t, err)
-			if rest = next; state == 4 {
+			rest = next
+			if state == 4 {
 				texts[string(e.Key)] = number(e.Value)
 			} else {
 				numbers[number(e.Key)] = number(e.Value)

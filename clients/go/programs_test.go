@@ -182,7 +182,8 @@ func (b *best) ProcessElement(v string, game string, out holdfast.Collector[stri
 	}
 	n, least, who := 0, score, player
 	for p, s := range all {
-		if n++; s < least {
+		n++
+		if s < least {
 			least, who = s, p
 		}
 	}

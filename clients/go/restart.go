@@ -73,7 +73,8 @@ func notNegative(what string, d time.Duration) error {
 // SetRestartStrategy sets how the job restarts after a failure. It overrides all restart-strategy.* keys. By default, a job with
 // checkpoints restarts with an exponential delay, and a job without checkpoints restarts with a fixed delay and no limit.
 func (e *StreamExecutionEnvironment) SetRestartStrategy(r RestartStrategy) {
-	if e.job.Restart = nil; r == nil {
+	e.job.Restart = nil
+	if r == nil {
 		return
 	}
 	if rs, ok := r.(restartStrategy); ok {

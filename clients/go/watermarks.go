@@ -67,7 +67,8 @@ func (e *StreamExecutionEnvironment) EnableStrictTime() { e.job.StrictTime = tru
 // SetMaxIdleLag sets how long closed windows are kept for the records of a partition that is silent while other partitions
 // deliver. It sets pipeline.max-idle-lag, which is 5 minutes by default.
 func (e *StreamExecutionEnvironment) SetMaxIdleLag(lag time.Duration) {
-	if e.job.MaxIdleLag = lag; lag < time.Millisecond {
+	e.job.MaxIdleLag = lag
+	if lag < time.Millisecond {
 		e.job.Problem(fmt.Errorf("the max idle lag must be at least 1 ms, got %s", lag))
 	}
 }

@@ -92,7 +92,8 @@ func (c *cluster) rules(t *testing.T) {
 	check.Keeps(t, "pending/rules.txt", words)
 	viewer := &cluster{fields: map[string]bool{}, holdfast: c.holdfast, env: append(slices.Clone(c.env), "HOLDFAST_TOKEN=viewer-token-of-the-tests")}
 	var all struct{ Jobs []job }
-	if viewer.json(t, &all, "list"); len(all.Jobs) != 1 || all.Jobs[0].Name != "python" {
+	viewer.json(t, &all, "list")
+	if len(all.Jobs) != 1 || all.Jobs[0].Name != "python" {
 		t.Errorf("a viewer of the job python sees %+v", all.Jobs)
 	}
 	cancel := exec.Command(c.holdfast, "cancel", "python")

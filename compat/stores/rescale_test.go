@@ -63,7 +63,8 @@ func (c *cluster) expectSubtasks(t *testing.T, name string, want int) {
 	var d struct {
 		Subtasks []struct{} `json:"subtask_list"`
 	}
-	if c.json(t, &d, "describe", name); len(d.Subtasks) != want {
+	c.json(t, &d, "describe", name)
+	if len(d.Subtasks) != want {
 		t.Errorf("%s has %d subtasks, want %d", name, len(d.Subtasks), want)
 	}
 }

@@ -133,7 +133,8 @@ func (d *Driver) Returns(now time.Time, view *coordinator.View, node string) (ou
 		if !known {
 			was.name = s.Agent
 		}
-		if was.at = now; was.left.IsZero() {
+		was.at = now
+		if was.left.IsZero() {
 			was.left = now
 		}
 		d.agents.beside[s.InstanceId] = was

@@ -80,7 +80,8 @@ func shares(view *coordinator.View, r holdfastv1.Resource) []*share {
 					continue
 				}
 				s = &share{Usage: &holdfastv1.Usage{Subject: subject, Resource: r, Limit: limit}}
-				switch bySubject[subject] = s; {
+				bySubject[subject] = s
+				switch {
 				case i == 0:
 					jobs = append(jobs, s)
 				case subject == coordinator.ClusterSubject:
@@ -104,7 +105,8 @@ func (s *share) add(j *internalv1.Job, used uint64) {
 	case runs && used > s.largestBytes:
 		s.largest, s.largestBytes = j, used
 	case !runs:
-		if s.held += used; used > s.Limit/64 {
+		s.held += used
+		if used > s.Limit/64 {
 			s.suspended++
 		}
 	}

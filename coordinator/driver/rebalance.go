@@ -82,7 +82,8 @@ func (d *Driver) watchProcesses(now time.Time, j *internalv1.Job, b *balance) {
 			continue
 		}
 		for _, s := range r.byJob[j.JobId] {
-			if b.processes[s.ProcessId] = true; !before[s.ProcessId] {
+			b.processes[s.ProcessId] = true
+			if !before[s.ProcessId] {
 				b.joined = now
 			}
 		}

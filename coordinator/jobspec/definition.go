@@ -82,7 +82,8 @@ func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	}
 	earlier := proto.CloneOf(s)
 	for _, drop := range []func(*holdfastv1.JobSpec){dropWithdrawals, dropDefinitions} {
-		if drop(earlier); coordinator.SameShape(earlier, running) {
+		drop(earlier)
+		if coordinator.SameShape(earlier, running) {
 			return earlier
 		}
 	}

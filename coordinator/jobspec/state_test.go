@@ -32,7 +32,8 @@ func TestDescriptor_Normalized(t *testing.T) {
 		}
 	}
 	off := &holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "int64", Ttl: &holdfastv1.StateTtl{UpdateType: 2}}
-	if normalizeDescriptor(off); off.Ttl != nil {
+	normalizeDescriptor(off)
+	if off.Ttl != nil {
 		t.Errorf("a TTL of 0 ms is %v", off.Ttl)
 	}
 	on := &holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "int64", Ttl: &holdfastv1.StateTtl{TtlMs: 1 << 63}}

@@ -64,7 +64,8 @@ func Start(t testing.TB, seed uint64, guarantee string) *Chaos {
 	t.Helper()
 	o := harness.Options{Proxied: true, SessionTimeout: Session, SnapshotThreshold: 2000}
 	x := &Chaos{Plan: Plan{Seed: seed, Longest: 2 * Session}, faults: map[Kind]int{}, left: map[Kind]int{}, began: time.Now()}
-	if x.Disk = harness.OwnDisk(t); x.Disk != nil {
+	x.Disk = harness.OwnDisk(t)
+	if x.Disk != nil {
 		o.DataDirs = map[int]string{diskNode: x.Disk.Dir()}
 	}
 	k := kafka.Own(t, 3, 384)

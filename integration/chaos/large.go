@@ -112,7 +112,8 @@ func (l *Large) release() {
 	l.versions++
 	// The working copy is small, so that most reads reach the backend.
 	l.Env = []string{"HOLDFAST_RELEASE=" + strconv.Itoa(l.versions), "HOLDFAST_STATE_WORKING_COPY_SIZE=2 mb"}
-	if l.Job.More = !l.Job.More; !l.Job.More {
+	l.Job.More = !l.Job.More
+	if !l.Job.More {
 		l.Env = append(l.Env, "HOLDFAST_DROP_STATES=counter/last")
 	}
 	old := slices.Clone(l.Operators)

@@ -111,7 +111,8 @@ func choose(r *rand.Rand, allowed func(int) bool) int {
 		if !allowed(k) {
 			continue
 		}
-		if n -= w.weight; n < 0 {
+		n -= w.weight
+		if n < 0 {
 			return k
 		}
 	}

@@ -62,7 +62,8 @@ func columnsOf(t *testing.T, all bool) (columns []column) {
 
 // value returns a literal, or null after the last one.
 func (c column) value(i int) string {
-	if i %= len(c.literals) + 1; i < len(c.literals) {
+	i %= len(c.literals) + 1
+	if i < len(c.literals) {
 		return "$v$" + c.literals[i] + "$v$"
 	}
 	return "NULL"

@@ -177,7 +177,8 @@ func checkEnds(t *testing.T, c *harness.Cluster, job string, partitions int, end
 	n := 0
 	for _, a := range all[i].Acks {
 		for _, p := range a.Positions {
-			if n++; p.NextOffset != end {
+			n++
+			if p.NextOffset != end {
 				t.Errorf("the last checkpoint, %d, is at %d of partition %d, want %d", all[i].Id, p.NextOffset, p.Partition, end)
 			}
 		}

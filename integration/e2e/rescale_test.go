@@ -103,7 +103,8 @@ func TestRescale(t *testing.T) {
 			}
 			return nil
 		})
-		if before = missing; missing == 0 {
+		before = missing
+		if missing == 0 {
 			break
 		}
 	}

@@ -176,7 +176,8 @@ func Judge(want, got []Result, through int64) Verdict {
 		expected[r.Text] = r.Time
 	}
 	note := func(n *int, what string, r Result) {
-		if *n++; *n <= most {
+		*n++
+		if *n <= most {
 			v.Why = append(v.Why, fmt.Sprintf("%s: %q at %d", what, r.Text, r.Time))
 		}
 	}

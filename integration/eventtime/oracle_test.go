@@ -50,7 +50,8 @@ func TestWant(t *testing.T) {
 		for _, r := range Want(c.shape, c.orders, c.payments) {
 			got = append(got, r.Text)
 		}
-		if slices.Sort(got); !slices.Equal(got, c.want) {
+		slices.Sort(got)
+		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

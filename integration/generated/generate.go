@@ -74,7 +74,8 @@ func (g *generator) events() {
 // try takes a step, and reports whether the case has kept it.
 func (g *generator) try(step func()) bool {
 	before := g.Clone()
-	if step(); Check(g.Case) != nil {
+	step()
+	if Check(g.Case) != nil {
 		g.Case = before
 		return false
 	}
@@ -133,7 +134,8 @@ func (g *generator) source(table job.Kind) string {
 		}
 		for range count {
 			r := job.Record{Source: id, Key: pick(g, keys...), N: 1 + g.Int64N(99)}
-			if r.Partition = int(r.Key[len(r.Key)-1]) % used; scattered {
+			r.Partition = int(r.Key[len(r.Key)-1]) % used
+			if scattered {
 				r.Partition = g.IntN(used)
 			}
 			if r.Partition == silent {
@@ -231,7 +233,8 @@ func (g *generator) windows(n *job.Node) {
 		return
 	}
 	n.Size, n.Offset = pick[int64](g, 100, 200, 300, 600, 1200), pick[int64](g, 0, 0, 0, 50)
-	if n.Slide = pick[int64](g, 0, 0, 0, 100, 200, 400); n.Slide == n.Size {
+	n.Slide = pick[int64](g, 0, 0, 0, 100, 200, 400)
+	if n.Slide == n.Size {
 		n.Slide = 0
 	}
 }

@@ -172,7 +172,8 @@ func explore(t *testing.T, s search, generate func(seed uint64) job.Case, run fu
 	for passedOver := 0; more(); seed++ {
 		f := failure{Case: generate(seed), seed: seed, language: s.languages[count%len(s.languages)]}
 		if !s.wants(f.Case) {
-			if passedOver++; passedOver > 2000 {
+			passedOver++
+			if passedOver > 2000 {
 				t.Errorf("none of 2,000 cases in a row has the traits %q and none of %q", s.with, s.without)
 				break
 			}
@@ -186,7 +187,8 @@ func explore(t *testing.T, s search, generate func(seed uint64) job.Case, run fu
 		room <- struct{}{}
 		running.Go(func() {
 			defer func() { <-room }()
-			if f.problems = run(f.Case, f.language); len(f.problems) > 0 {
+			f.problems = run(f.Case, f.language)
+			if len(f.problems) > 0 {
 				mu.Lock()
 				defer mu.Unlock()
 				failed = append(failed, f)

@@ -54,7 +54,8 @@ func (x *run) read(suffix string) (records []*kgo.Record, err error) {
 			return nil, fmt.Errorf("read %s at offset %d of %d: %w", x.topic(suffix), next, end, err)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
-			if next = r.Offset + 1; !r.Attrs.IsControl() {
+			next = r.Offset + 1
+			if !r.Attrs.IsControl() {
 				records = append(records, r)
 			}
 		})

@@ -44,7 +44,8 @@ func TestReference_EqualsDuckDB(t *testing.T) {
 		require.NoError(t, err)
 		names, queries = append(names, name), append(queries, text)
 	}
-	if t.Logf("%d of %d cases have a batch query", len(names), len(all)); len(names) < len(all)/2 {
+	t.Logf("%d of %d cases have a batch query", len(names), len(all))
+	if len(names) < len(all)/2 {
 		t.Error("want a query for most cases")
 	}
 	for i, got := range duckDB(t, queries) {

@@ -98,7 +98,8 @@ func inspect(c job.Case) (*inspection, error) {
 			case r.N == job.Tombstone && in.tables[r.Source] == "":
 				return nil, errors.New("only tables have tombstones")
 			case known && r.Time < before-source.Disorder:
-				if straggles = true; in.tables[r.Source] != "" || c.Job.Hasty {
+				straggles = true
+				if in.tables[r.Source] != "" || c.Job.Hasty {
 					return nil, errors.New("rows and records of hasty sources must be in time")
 				}
 			case !known || r.Time >= before:

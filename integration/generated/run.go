@@ -114,7 +114,8 @@ func (x *run) awaitEnd() error {
 	for begin := time.Now(); x.keepsWaiting(begin); x.watch() {
 		select {
 		case reply := <-x.ended:
-			if x.ended = nil; reply.Error != "" {
+			x.ended = nil
+			if reply.Error != "" {
 				return fmt.Errorf("the program failed: %s", reply.Error)
 			}
 			return nil
@@ -370,7 +371,8 @@ func (x *run) settle(round int) error {
 			}
 			x.progress.note(time.Now(), fmt.Sprint(round, " ", found, " ", lacks))
 		}
-		if id = 0; found > 0 && found < needed {
+		id = 0
+		if found > 0 && found < needed {
 			id = x.trigger(node)
 		}
 		return found == needed

@@ -348,7 +348,8 @@ func (c *Cluster) ReadCounts(ref StateRef) (map[string]int64, error) {
 	var last error
 	for _, i := range c.RunningNodes() {
 		all, err := c.Scan(i, ref, 0)
-		if last = err; err != nil {
+		last = err
+		if err != nil {
 			continue
 		}
 		for k, v := range all {

@@ -134,11 +134,13 @@ func orderDifference(have, want []string) string {
 	for v, n := range count {
 		switch {
 		case n < 0:
-			if nLost++; nLost <= 5 {
+			nLost++
+			if nLost <= 5 {
 				fmt.Fprintf(&lost, " %s", v)
 			}
 		case n > 0:
-			if nDoubled++; nDoubled <= 5 {
+			nDoubled++
+			if nDoubled <= 5 {
 				fmt.Fprintf(&doubled, " %s", v)
 			}
 		}

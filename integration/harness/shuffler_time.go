@@ -87,7 +87,8 @@ func (a *shufflerAttempt) tellTimes(st *Stream, last bool) {
 			m.Splits = append(m.Splits, &holdfastv1.SplitTime{Split: uint32(i), MaxTimestampMs: new(at - 1), AtEnd: at == a.stop[split.Partition]})
 		}
 	}
-	if a.last = last; last || len(m.Splits) > 0 {
+	a.last = last
+	if last || len(m.Splits) > 0 {
 		_ = st.Send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
 }

@@ -194,7 +194,8 @@ func (x *turn) checkpoint(c *harness.Cluster) (ms int64) {
 	began, refused := time.Now().UnixMilli(), errors.New("not triggered yet")
 	require.NoError(x.t, harness.Soon(*patience, func() error {
 		done := harness.Completed(c.Checkpoints(job))
-		if ms = done.GetEndedMs() - done.GetTriggeredMs(); done.GetTriggeredMs() >= began {
+		ms = done.GetEndedMs() - done.GetTriggeredMs()
+		if done.GetTriggeredMs() >= began {
 			return nil
 		}
 		if refused != nil { // as while another one is pending

@@ -132,7 +132,8 @@ func checkLastCheckpoint(t *testing.T, c *harness.Cluster, job string, partition
 	n := 0
 	for _, a := range all[i].Acks {
 		for _, p := range a.Positions {
-			if n++; p.NextOffset != limit {
+			n++
+			if p.NextOffset != limit {
 				t.Errorf("the last checkpoint of %s, %d, is at %d of partition %d; the source ends at %d", job, all[i].Id, p.NextOffset, p.Partition, limit)
 			}
 		}

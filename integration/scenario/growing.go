@@ -15,13 +15,15 @@ func Outgrows(t *testing.T, c *harness.Cluster, l LargeState) {
 	cfg := feed.Operator(harness.RandomName("hog"))
 	cfg.ValueBytes, cfg.Incremental, cfg.Retained, cfg.Restart = l.ValueBytes, true, 1, "none"
 	cfg.CheckpointMs, cfg.TimeoutMs, cfg.Directory = 2000, 120_000, c.CheckpointDir("hog")
-	if cfg.MaxBytes = 4 * l.Limit; l.Backend != "memory" {
+	cfg.MaxBytes = 4 * l.Limit
+	if l.Backend != "memory" {
 		cfg.StateBackend = l.Backend
 	}
 	first := harness.StartOperator(t, cfg, c.Addresses())
 	c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	l.fill(c, feed, cfg.Job, l.Records/20) // so that there is state to continue with
-	if feed.Produce(l.Records); l.Backend != "rocksdb" {
+	feed.Produce(l.Records)
+	if l.Backend != "rocksdb" {
 		why := c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_SUSPENDED).Reason
 		if why.Reason != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE || why.Metadata["node"] == "" || !strings.Contains(why.Message, "rocksdb") {
 			t.Fatalf("the job is suspended with %v", why)

@@ -131,7 +131,8 @@ func (m *cellRun) round(v Victim) Outcome {
 	k := m.c.ReadCheckpoint(m.cfg.Job, first-1)
 	want := harness.RecordCounts(m.feed.Seed, nil, k.Positions, m.feed.Keys)
 	o.Records = harness.Sum(want)
-	if o.Lost, o.Double = harness.Deviation(k.Counts, want); o.Lost+o.Double > 0 {
+	o.Lost, o.Double = harness.Deviation(k.Counts, want)
+	if o.Lost+o.Double > 0 {
 		m.t.Errorf("%s killed: checkpoint %d at %v: %s", v, k.ID, k.Positions, harness.Difference(k.Counts, want))
 	}
 	st := m.c.MustDescribe(m.cfg.Job).Subtasks[0]

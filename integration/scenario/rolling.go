@@ -54,7 +54,8 @@ func startRollingLoad(t *testing.T, c *harness.Cluster) *rollingLoad {
 	l.stopFeed = l.feed.Flow(10, traffic)
 	for _, job := range []string{rollingCounter, rollingPrinter} {
 		cfg := l.feed.Operator(job)
-		if cfg.Print = job == rollingPrinter; !cfg.Print {
+		cfg.Print = job == rollingPrinter
+		if !cfg.Print {
 			cfg.CheckpointMs = 100
 		}
 		o := harness.StartOperator(t, cfg, c.Addresses())

@@ -77,7 +77,8 @@ func submitEverywhere(t *testing.T, c *harness.Cluster, round int, refused *fail
 		for _, kind := range []holdfastv1.StateKind{holdfastv1.StateKind_STATE_KIND_MAP, nextKind} {
 			spec := harness.FlusherConfig{Job: fmt.Sprintf("kind-%d-round-%d-node-%d", kind, round, i)}.Spec()
 			d := spec.Operators[1].States[0]
-			if d.Kind = kind; kind == holdfastv1.StateKind_STATE_KIND_MAP {
+			d.Kind = kind
+			if kind == holdfastv1.StateKind_STATE_KIND_MAP {
 				d.MapKeyType = "string"
 			}
 			err := submitOn(c, i, spec)

@@ -24,7 +24,8 @@ func TestCommitted_BatchesKeepTheirIDs(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			before, again := seen[b.ID]
-			if seen[b.ID] = slices.Clone(b.Values); again && !slices.Equal(before, b.Values) {
+			seen[b.ID] = slices.Clone(b.Values)
+			if again && !slices.Equal(before, b.Values) {
 				t.Errorf("K17: the batch %s had %v, and now has %v", b.ID, before, b.Values)
 			}
 			if !again && len(seen)%5 == 1 {

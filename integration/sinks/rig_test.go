@@ -97,7 +97,8 @@ func (r *rig) expect(got []string) {
 		want = append(want, fmt.Sprint(n))
 	}
 	slices.Sort(want)
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		r.t.Errorf("got %d rows, of which %d are distinct; want each of %d once", len(got), len(slices.Compact(got)), len(want))
 	}
 }

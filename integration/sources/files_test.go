@@ -51,7 +51,8 @@ func (r *rig) perSecond(orders *holdfast.DataStream[order]) {
 func (r *rig) refused(parts ...string) {
 	r.t.Helper()
 	err := r.execute()
-	if r.contains(err, parts...); holdfast.ExitCode(err) != holdfast.ExitRefused {
+	r.contains(err, parts...)
+	if holdfast.ExitCode(err) != holdfast.ExitRefused {
 		r.t.Fatalf("the program ended with the status %d: %v", holdfast.ExitCode(err), err)
 	}
 }

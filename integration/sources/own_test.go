@@ -86,7 +86,8 @@ func TestK18_ATimeoutIsARecordThatFails(t *testing.T) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		switch calls[w]++; {
+		calls[w]++
+		switch {
 		case w == "panics":
 			panic(w)
 		case w == "wrong":

@@ -103,7 +103,8 @@ func (b *Budget) Largest() (job string, bytes int64) {
 	defer b.mu.Unlock()
 	byJob := map[string]int64{}
 	for a := range b.accounts {
-		if byJob[a.job] += a.needed.Load(); a.job != "" && byJob[a.job] > bytes {
+		byJob[a.job] += a.needed.Load()
+		if a.job != "" && byJob[a.job] > bytes {
 			job, bytes = a.job, byJob[a.job]
 		}
 	}
@@ -120,7 +121,8 @@ func (b *Budget) Holdings() []Holding {
 	b.mu.Unlock()
 	var all []Holding
 	for h, bytes := range sums {
-		if h.Bytes = bytes; bytes > 0 {
+		h.Bytes = bytes
+		if bytes > 0 {
 			all = append(all, h)
 		}
 	}

@@ -55,7 +55,8 @@ func TestBudget_WhatASuspendedJobKeepsLeavesRoomForOthers(t *testing.T) {
 	if got := stopped(b); fmt.Sprint(got) != "[small]" {
 		t.Fatalf("stopped %v", got)
 	}
-	if large.SetRunning(true); large.Err() != nil {
+	large.SetRunning(true)
+	if large.Err() != nil {
 		t.Errorf("a job that was resumed is told %v before it has grown", large.Err())
 	}
 }

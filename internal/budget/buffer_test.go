@@ -77,7 +77,8 @@ func TestAwait_ReadersThatGrowTakeTurns(t *testing.T) {
 				}
 			})
 		}
-		if readers.Wait(); len(b.Holdings()) > 0 || len(b.Excesses()) > 0 {
+		readers.Wait()
+		if len(b.Holdings()) > 0 || len(b.Excesses()) > 0 {
 			t.Errorf("%v is left, or a job was stopped", b.Holdings())
 		}
 	})
@@ -106,7 +107,8 @@ func TestAwait_EndsIfTheTurnDoesNotCome(t *testing.T) {
 
 		ctx, cancel := context.WithCancel(t.Context())
 		_, cancelled := b.Hold(ctx, "cancelled", Readers)
-		if cancel(); !errors.Is(cancelled.Await(500), context.Canceled) {
+		cancel()
+		if !errors.Is(cancelled.Await(500), context.Canceled) {
 			t.Error("the wait outlived its context")
 		}
 
@@ -134,7 +136,8 @@ func TestKeep_CountsLikeState(t *testing.T) {
 	if err := NewBuffer(ctx).Keep(600); err == nil || !strings.Contains(err.Error(), "mostly for readers") {
 		t.Errorf("got %v, want an excess", err)
 	}
-	if reader.Close(); b.Needed() != 0 {
+	reader.Close()
+	if b.Needed() != 0 {
 		t.Errorf("%d bytes are left", b.Needed())
 	}
 }

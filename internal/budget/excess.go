@@ -101,7 +101,8 @@ func (b *Budget) stop(e *Excess) {
 	byUse := map[Use]int64{}
 	for a := range b.accounts {
 		if a.job == e.Job {
-			if byUse[a.use] += a.needed.Load(); byUse[a.use] > byUse[e.Use] {
+			byUse[a.use] += a.needed.Load()
+			if byUse[a.use] > byUse[e.Use] {
 				e.Use = a.use
 			}
 		}

@@ -202,7 +202,8 @@ func (r *Result) layer(entries []entry, parse func(*Key, string) (reflect.Value,
 	for _, e := range entries {
 		v, err := parse(e.key, e.text)
 		if beyond, ok := errors.AsType[*boundsError](err); ok && e.key.nearest {
-			if v, err = beyond.bound, nil; beyond.above {
+			v, err = beyond.bound, nil
+			if beyond.above {
 				r.Notes = append(r.Notes, fmt.Sprintf("%s: %s: %s; %s counts", e.source, e.spelled, beyond.message, e.key.format(v)))
 			}
 		}

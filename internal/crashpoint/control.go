@@ -130,7 +130,8 @@ func (c *Control) meet(p Point, pid int) (m Meeting, err error) {
 		}
 		m = Meeting{Point: p, Pid: pid, Action: Count}
 		if o != nil && (o.Pid == 0 || o.Pid == pid) {
-			if o.Nth--; o.Nth > 0 {
+			o.Nth--
+			if o.Nth > 0 {
 				err = c.write(*o)
 			} else {
 				m.Action = o.Action

@@ -84,7 +84,8 @@ func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	for _, n := range byJob {
 		u.Used += n
 	}
-	if u.Allowance = allowance(total, free, u.Used); total == 0 { // some network file systems do not tell
+	u.Allowance = allowance(total, free, u.Used)
+	if total == 0 { // some network file systems do not tell
 		u.Allowance = math.MaxInt64
 	}
 	if g.cfg.Limit > 0 && g.cfg.Limit <= u.Allowance {

@@ -81,7 +81,8 @@ func (b *Binder) Bind(row []byte) ([]Value, error) {
 		case i <= respelled:
 			b.candidates = append(b.candidates, candidate{respelled - i, s.Value})
 		case i == NoColumn:
-			if unknowns++; unknowns == 1 {
+			unknowns++
+			if unknowns == 1 {
 				unknown = s.Name
 			}
 		case b.values[i] != nil:

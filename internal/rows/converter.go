@@ -117,7 +117,8 @@ func (c *Converter) mapNormalizer(key *Type, value Normalizer) Normalizer {
 				return dst, err
 			}
 		}
-		if dst = Close(dst, '}'); s.Err != nil {
+		dst = Close(dst, '}')
+		if s.Err != nil {
 			return dst, s.Err
 		}
 		return dst, c.Check(dst[start:])

@@ -59,7 +59,8 @@ func (s FileSettings) Spellings() Columns {
 // SetRowType sets RowType. Every format with columns has this method. The fields replace columns that a client has derived from them,
 // because those must be in the notation that older nodes know, which lacks OptionalZone.
 func (s *FileSettings) SetRowType(fields Columns) {
-	if s.RowType = fields; s.Columns != nil && s.Columns.String() == fields.String() {
+	s.RowType = fields
+	if s.Columns != nil && s.Columns.String() == fields.String() {
 		s.Columns = fields
 	}
 }
@@ -90,7 +91,8 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 		if len(found) > 1 {
 			return nil, errBothNamed(found[0], found[1], name)
 		}
-		if indexes[i] = -1; found != nil {
+		indexes[i] = -1
+		if found != nil {
 			indexes[i], spare[found[0]] = found[0], ""
 		}
 	}

@@ -129,7 +129,8 @@ func (p *notation) columnType(depth int) *Type {
 	} else {
 		p.parameters(t)
 	}
-	if t.NotNull = p.take("NOT", "NULL"); !t.NotNull {
+	t.NotNull = p.take("NOT", "NULL")
+	if !t.NotNull {
 		p.take("NULL")
 	}
 	return t
@@ -157,7 +158,8 @@ func (p *notation) members(t *Type, depth int) {
 	case Row:
 		t.Fields = p.columns(depth)
 	case Map:
-		if t.Key = p.columnType(depth); t.Key.Kind >= Array || t.Key.Kind == JSON {
+		t.Key = p.columnType(depth)
+		if t.Key.Kind >= Array || t.Key.Kind == JSON {
 			p.fail("a map key of a simple type", "")
 		}
 		p.expect(",")
@@ -176,7 +178,8 @@ func (p *notation) parameters(t *Type) {
 		t.Precision = p.parameter(1, math.MaxInt32, 0)
 	case Decimal:
 		if p.take("(") {
-			if t.Precision = p.number(1, 38); p.take(",") {
+			t.Precision = p.number(1, 38)
+			if p.take(",") {
 				t.Scale = p.number(0, t.Precision)
 			}
 			p.expect(")")

@@ -118,7 +118,8 @@ func (c *Converter) Decimal(v Value, precision, scale int) (Number, error) {
 }
 
 func (c *Converter) number(b []byte) (n Number, ok bool) {
-	if n.Negative = at(b, 0) == '-'; n.Negative || at(b, 0) == '+' {
+	n.Negative = at(b, 0) == '-'
+	if n.Negative || at(b, 0) == '+' {
 		b = b[1:]
 	}
 	if cap(c.scratch) == 0 {
@@ -161,7 +162,8 @@ func (n Number) rescale(scale int) Number {
 
 func increment(digits []byte) []byte {
 	for i := len(digits) - 1; i >= 0; i-- {
-		if digits[i]++; digits[i] <= '9' {
+		digits[i]++
+		if digits[i] <= '9' {
 			return digits
 		}
 		digits[i] = '0'
@@ -243,7 +245,8 @@ func appendScaled(dst []byte, n int64, scale int) []byte {
 		dst, rest = append(dst, '-'), -rest
 	}
 	for rest > 0 || i >= point {
-		if i--; i == point {
+		i--
+		if i == point {
 			text[i] = '.'
 		} else {
 			text[i], rest = '0'+byte(rest%10), rest/10

@@ -98,7 +98,8 @@ func skipNumber(b []byte, i int) int {
 		i = skipDigits(b, i+2)
 	}
 	if at(b, i)|0x20 == 'e' {
-		if i++; at(b, i) == '+' || at(b, i) == '-' {
+		i++
+		if at(b, i) == '+' || at(b, i) == '-' {
 			i++
 		}
 		if !isDigit(at(b, i)) {

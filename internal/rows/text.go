@@ -38,7 +38,8 @@ func unescape(dst, b []byte) ([]byte, error) {
 			continue
 		}
 		r := codeUnit(b)
-		if b = b[6:]; utf16.IsSurrogate(r) {
+		b = b[6:]
+		if utf16.IsSurrogate(r) {
 			if r = utf16.DecodeRune(r, codeUnit(b)); r == utf8.RuneError {
 				return dst, Reject("the text has half of a UTF-16 surrogate pair")
 			}
@@ -62,7 +63,8 @@ func AppendText(dst, text []byte) ([]byte, error) {
 			i += n
 			continue
 		}
-		if dst = append(dst, text[start:i]...); escaped[c] != 0 {
+		dst = append(dst, text[start:i]...)
+		if escaped[c] != 0 {
 			dst = append(dst, '\\', escaped[c])
 		} else if dst = hex.AppendEncode(append(dst, `\u00`...), text[i:i+1]); len(dst) > most { // six bytes for one
 			return dst, ErrTooLarge
@@ -109,7 +111,8 @@ func AppendUUID(dst []byte, id [16]byte) []byte {
 
 // Text returns the text of a string, or the JSON of any other value. A positive limit bounds its characters.
 func (c *Converter) Text(v Value, limit int) (text []byte, err error) {
-	if text = v; v.IsText() {
+	text = v
+	if v.IsText() {
 		if text = v[1 : len(v)-1]; bytes.IndexByte(text, '\\') >= 0 {
 			c.text, err = unescape(c.text[:0], text)
 			text = c.text

@@ -184,7 +184,8 @@ func dividedList(out *keyedstate.Section, st *keyedstate.StateConfig, p *place, 
 			n += len(e.Raw)
 		}
 		addStored(out, st, p.rowOf(nil, keyedstate.RowEntry, number(h.row)), list[:n])
-		if h.size, list = n, list[n:]; len(list) > 0 {
+		h.size, list = n, list[n:]
+		if len(list) > 0 {
 			h.row++
 		}
 	}

@@ -75,7 +75,8 @@ func (r *rig) apply(state uint32, key string, op byte, operand []byte) {
 	old, found := r.oracle[id(state, key)]
 	value, kept, err := r.cfg.States[i].Combine(nil, op, old, found, operand, r.now)
 	require.NoError(r.t, err)
-	if delete(r.oracle, id(state, key)); kept {
+	delete(r.oracle, id(state, key))
+	if kept {
 		r.oracle[id(state, key)] = value
 	}
 }
@@ -310,7 +311,8 @@ func TestState_LargeBatches(t *testing.T) {
 				old, found := r.oracle[id(state, "k")]
 				value, kept, err := r.cfg.States[i].Combine(nil, op, old, found, operand, r.now)
 				require.NoError(t, err)
-				if delete(r.oracle, id(state, "k")); kept {
+				delete(r.oracle, id(state, "k"))
+				if kept {
 					r.oracle[id(state, "k")] = value
 				}
 			}

@@ -166,7 +166,8 @@ func (x *Index) Apply(sec *keyedstate.Section) {
 			x.take(t)
 		}
 	}
-	if x.unasked += len(sec.Ops); x.unasked > x.next.len()+2*x.kept {
+	x.unasked += len(sec.Ops)
+	if x.unasked > x.next.len()+2*x.kept {
 		x.next = nil // who asked is gone, or far from the next timer
 	} else if x.next.len() > 3*x.kept {
 		x.cut()

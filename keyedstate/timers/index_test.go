@@ -164,7 +164,8 @@ func TestIndex_MoreThanItKeeps(t *testing.T) {
 		require.NoError(t, f.store.Apply(1, []keyedstate.Section{sec}, 0))
 		f.index.Apply(&sec)
 		f.all = f.all[len(due.Lengths):]
-		if fired += len(due.Lengths); fired < all/2 {
+		fired += len(due.Lengths)
+		if fired < all/2 {
 			set(50, 1<<19)
 		}
 	}

@@ -99,7 +99,8 @@ func (u unit) restarts(p *process) bool {
 
 func (s *system) killAndRestart(u unit, p *process) *process {
 	s.t.Helper()
-	if p.kill(); !u.restarts(p) {
+	p.kill()
+	if !u.restarts(p) {
 		s.t.Fatalf("%s is not started again after SIGKILL", u["Description"])
 	}
 	return s.start(u)

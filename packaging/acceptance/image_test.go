@@ -70,7 +70,8 @@ func TestImage_RunsInAnEmptyRoot(t *testing.T) {
 	listed, err := box.try("holdfast", "list")
 	check(t, err)
 	contains(t, listed, "CheckpointExample", "RUNNING")
-	if node.signal(syscall.SIGTERM); node.exitCode() != 0 {
+	node.signal(syscall.SIGTERM)
+	if node.exitCode() != 0 {
 		t.Errorf("as the first process of its namespace the node ends with %d on SIGTERM", node.exitCode())
 	}
 }

@@ -89,7 +89,8 @@ func (p *pod) run() error {
 		case <-p.terminating.Done():
 		}
 	}
-	if p.stop(); p.killed.Err() != nil {
+	p.stop()
+	if p.killed.Err() != nil {
 		return nil
 	}
 	return p.k.api.call(http.MethodDelete, p.k.path("pods", p.Name), object{"gracePeriodSeconds": 0, "preconditions": object{"uid": p.UID}}, nil)
@@ -111,7 +112,8 @@ func (p *pod) step() (ready bool, err error) {
 		if c.process != nil {
 			p.probeContainer(c)
 		}
-		if ready = ready && c.ready; !c.started && c.RestartPolicy != nil {
+		ready = ready && c.ready
+		if !c.started && c.RestartPolicy != nil {
 			break
 		}
 	}
@@ -128,7 +130,8 @@ func (p *pod) probeContainer(c *container) {
 		p.k.t.Errorf("%s of %s is killed because its probe of %s fails", c.Name, p.Name, probe.HTTPGet.Path)
 		c.process.kill()
 	}
-	if c.started = c.started || passed; c.started {
+	c.started = c.started || passed
+	if c.started {
 		passed, failed = p.probe(c, c.ReadinessProbe)
 		if c.ready && failed {
 			p.k.t.Logf("%s of %s is no longer ready: %s", c.Name, p.Name, c.probes[c.ReadinessProbe].why)
@@ -158,7 +161,8 @@ func (p *pod) probe(c *container, probe *corev1.Probe) (passed, failed bool) {
 	}
 	client := http.Client{Timeout: time.Duration(probe.TimeoutSeconds) * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	answer, err := client.Get(fmt.Sprintf("http://%s:%d%s", p.ip, port, probe.HTTPGet.Path))
-	if state.why = fmt.Sprint(err); err == nil {
+	state.why = fmt.Sprint(err)
+	if err == nil {
 		defer answer.Body.Close()
 		if answer.StatusCode < 400 {
 			state.failures = 0

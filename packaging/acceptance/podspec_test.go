@@ -119,7 +119,8 @@ func (p *pod) commandLine(c *container) error {
 		}
 	}
 	for _, v := range c.Env {
-		if variables[v.Name] = expand(v.Value); v.ValueFrom != nil {
+		variables[v.Name] = expand(v.Value)
+		if v.ValueFrom != nil {
 			variables[v.Name] = p.field(v.ValueFrom.FieldRef.FieldPath)
 		}
 	}

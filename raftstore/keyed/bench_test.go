@@ -164,7 +164,8 @@ func BenchmarkScan(b *testing.B) {
 	for b.Loop() {
 		_, next, done, err := s.Scan(1, 0, stBytes, at, 1000, 1<<20)
 		require.NoError(b, err)
-		if at = next; done {
+		at = next
+		if done {
 			at = Cursor{}
 		}
 	}

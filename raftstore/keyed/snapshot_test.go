@@ -259,7 +259,8 @@ type failingWriter struct {
 }
 
 func (w *failingWriter) Write(b []byte) (int, error) {
-	if w.left -= len(b); w.left < 0 {
+	w.left -= len(b)
+	if w.left < 0 {
 		return 0, w.err
 	}
 	return len(b), nil

@@ -19,7 +19,8 @@ func (sp *space) timersOf(stateID uint32) *timers.Index {
 	defer sp.timersMu.Unlock()
 	x := sp.timers[stateID]
 	if x == nil {
-		if x = timers.New(&sp.cfg, stateID); sp.timers == nil {
+		x = timers.New(&sp.cfg, stateID)
+		if sp.timers == nil {
 			sp.timers = map[uint32]*timers.Index{}
 		}
 		sp.timers[stateID] = x

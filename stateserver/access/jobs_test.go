@@ -34,7 +34,8 @@ func TestList_ShowsOnlyWhatTheCallerMayLookAt(t *testing.T) {
 	for _, j := range alice.must(t, "JobService.List", &holdfastv1.ListRequest{}).(*holdfastv1.ListResponse).Jobs {
 		names = append(names, j.Name)
 	}
-	if slices.Sort(names); !slices.Equal(names, []string{"orders", "orders-eu"}) {
+	slices.Sort(names)
+	if !slices.Equal(names, []string{"orders", "orders-eu"}) {
 		t.Errorf("alice sees %q", names)
 	}
 	alice.refused(t, codes.NotFound, "no job", "JobService.Describe", &holdfastv1.DescribeRequest{Job: strings.Repeat("0", 32)})

@@ -169,7 +169,8 @@ func (s *signature) VerifySignature(ctx context.Context, jwt string) ([]byte, er
 			return payload, nil
 		}
 	}
-	if s.outage = s.issuer.refresh(ctx); s.outage != nil {
+	s.outage = s.issuer.refresh(ctx)
+	if s.outage != nil {
 		return nil, s.outage
 	}
 	payload, err := s.issuer.keys.Load().VerifySignature(ctx, jwt)

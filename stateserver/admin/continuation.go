@@ -141,7 +141,8 @@ func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 		if !coordinator.ClosesByEventTime(o) {
 			continue
 		}
-		if timed++; timed > 1 || o.Definition.LeftOuter || o.Definition.Windows.GetGapMs() > 0 {
+		timed++
+		if timed > 1 || o.Definition.LeftOuter || o.Definition.Windows.GetGapMs() > 0 {
 			return true
 		}
 	}

@@ -198,7 +198,8 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	}
 	d := view.Describe(id)
 	alive := !coordinator.Ended(d.GetSummary().GetStatus())
-	if before = d.GetSpec(); alive || was == nil {
+	before = d.GetSpec()
+	if alive || was == nil {
 		was = before.GetOperators()
 	}
 	jobspec.DropUnrestored(spec, was, r.DroppedStates)

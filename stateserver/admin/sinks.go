@@ -123,7 +123,8 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, versi
 		k.Properties = map[string]string{}
 	}
 	for name, value := range r.Properties {
-		if k.Properties[name] = value; value == "" {
+		k.Properties[name] = value
+		if value == "" {
 			delete(k.Properties, name)
 		}
 	}

@@ -220,7 +220,8 @@ func (s *Schedule) List(ctx context.Context) *holdfastv1.ListBackupsResponse {
 		for _, sp := range b.Savepoints {
 			x.Savepoints = append(x.Savepoints, &holdfastv1.BackupSavepoint{Job: sp.Job, Path: sp.Path, Error: failure.Cut(sp.Error, failure.MaxShownBytes)})
 		}
-		if room -= proto.Size(x); room < 0 {
+		room -= proto.Size(x)
+		if room < 0 {
 			break // the oldest are left out
 		}
 		out.Backups = append(out.Backups, x)

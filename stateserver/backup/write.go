@@ -37,7 +37,8 @@ func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b
 	for i, j := range jobs {
 		group.Go(func() error {
 			path, err := s.savepoint(ctx, j.Name, dir.url(b.name))
-			if b.Savepoints[i].Path = path; err != nil {
+			b.Savepoints[i].Path = path
+			if err != nil {
 				b.Savepoints[i].Error = grpcstatus.Convert(err).Message()
 			}
 			return ctx.Err()

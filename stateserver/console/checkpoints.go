@@ -196,7 +196,8 @@ func checkpointPage(j *job, p *page) error {
 	}
 	d, err := ask(j.visit, j.jobs.DescribeCheckpoint, &holdfastv1.DescribeCheckpointRequest{Job: j.id(), CheckpointId: n})
 	// One that has ended stays on the page, although the history soon forgets it.
-	if p.Live = d.GetCheckpoint().GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING; err != nil {
+	p.Live = d.GetCheckpoint().GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
+	if err != nil {
 		return err
 	}
 	c := sumUp(d.GetCheckpoint())
@@ -239,7 +240,8 @@ func operationPage(j *job, p *page) error {
 	if c.GetKind() == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT {
 		what = "savepoint"
 	}
-	switch p.Live = false; {
+	p.Live = false
+	switch {
 	case o.GetStatus() == holdfastv1.OperationStatus_OPERATION_STATUS_IN_PROGRESS:
 		p.Live = true
 		p.say(primary, "The "+what+" is being taken.")

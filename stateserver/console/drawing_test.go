@@ -41,7 +41,8 @@ func TestGraph_NoBoxCoversAnotherOrLeavesTheDrawing(t *testing.T) {
 						t.Fatalf("%v covers %v", r, other)
 					}
 				}
-				if taken = append(taken, r); !r.In(image.Rect(0, 0, d.Width, d.Height)) {
+				taken = append(taken, r)
+				if !r.In(image.Rect(0, 0, d.Width, d.Height)) {
 					t.Fatalf("%v is outside of %d by %d", r, d.Width, d.Height)
 				}
 			}

@@ -244,7 +244,8 @@ func labelled(e *jobview.Edge, x, y int) arrow {
 	if rate := edgeRate(e); rate != "" {
 		a.Labels = append(a.Labels, label{Text: rate, Class: "rate"})
 	}
-	if _, a.Tone = pressure(e.From.Flow); a.Tone != good {
+	_, a.Tone = pressure(e.From.Flow)
+	if a.Tone != good {
 		a.Labels = append(a.Labels, label{Text: "waits " + percent(waitShare(e.From.Flow)), Class: "waits"})
 	}
 	for i, l := range a.Labels {
@@ -273,7 +274,8 @@ func newBox(j *job, c *jobview.Chain) box {
 		if slow != nil && slow.OperatorUID == o.GetUid() {
 			name.Class += " slow"
 		}
-		if names = append(names, plain(o.GetUid())); i < namesShown {
+		names = append(names, plain(o.GetUid()))
+		if i < namesShown {
 			b.Names = append(b.Names, name)
 		}
 	}

@@ -40,7 +40,8 @@ func (p *probes) look(c *holdfastv1.ClusterServiceDescribeResponse) map[string]b
 		}
 		wg.Go(func() {
 			conn, err := net.DialTimeout("tcp", m.GetClientAddress(), probeWait)
-			if failed[i] = err != nil; err == nil {
+			failed[i] = err != nil
+			if err == nil {
 				_ = conn.Close() // nothing was sent
 			}
 		})

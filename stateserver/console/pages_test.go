@@ -33,7 +33,8 @@ func TestPages_TextOfUsersStaysText(t *testing.T) {
 	}
 	for _, path := range paths {
 		d := r.get(path)
-		if r.want(d, http.StatusOK, odd); strings.Count(d.text, odd) < 2 && !strings.HasPrefix(path, "/sign-in") {
+		r.want(d, http.StatusOK, odd)
+		if strings.Count(d.text, odd) < 2 && !strings.HasPrefix(path, "/sign-in") {
 			t.Errorf("%s has the text in its footer alone", path)
 		}
 		for n := range d.Descendants() {

@@ -28,7 +28,8 @@ func TestSignIn_WithAToken(t *testing.T) {
 	before := r.client.Jar.Cookies(site)
 
 	d := r.post("/sign-in", form.form("token", " Bearer secret\n"))
-	if r.want(d, 200, "ada"); d.path != "/jobs/j/sinks" {
+	r.want(d, 200, "ada")
+	if d.path != "/jobs/j/sinks" {
 		t.Errorf("it leads to %s", d.path)
 	}
 	if after := r.client.Jar.Cookies(site); len(after) != 1 || after[0].Value == before[0].Value || strings.Contains(after[0].Value, "secret") {
@@ -63,7 +64,8 @@ func TestSignIn_RoleThatDoesNotSuffice(t *testing.T) {
 	r.people = map[string]access.Identity{"t": {Name: "viewer"}}
 	r.post("/sign-in", r.get("/").form("token", "t"))
 	d := r.get("/jobs/j/sinks")
-	if r.want(d, 200, "NEEDS A DECISION"); strings.Contains(d.text, "Decide") || strings.Contains(d.text, "Cancel") {
+	r.want(d, 200, "NEEDS A DECISION")
+	if strings.Contains(d.text, "Decide") || strings.Contains(d.text, "Cancel") {
 		t.Errorf("it has buttons: %s", d.text)
 	}
 	r.want(r.get("/jobs/j/actions/cancel"), 403, "the role operate")
@@ -135,7 +137,8 @@ func TestSignIn_WithOIDC(t *testing.T) {
 		return nil
 	}
 	d := r.get("/sign-in/oidc?next=/nodes")
-	if r.want(d, 200, "ada, renewed"); d.path != "/nodes" {
+	r.want(d, 200, "ada, renewed")
+	if d.path != "/nodes" {
 		t.Errorf("it leads to %s", d.path)
 	}
 	r.want(r.anotherBrowser().get(callback), 400, "not started in this browser")
@@ -168,7 +171,8 @@ func TestSignIn_AsksEachIssuerForARefreshTokenInItsWay(t *testing.T) {
 			got = q.FormValue("scope") + "|" + q.FormValue("access_type") + "|" + q.FormValue("prompt")
 			return http.ErrUseLastResponse
 		}
-		if r.get("/sign-in/oidc"); got != want {
+		r.get("/sign-in/oidc")
+		if got != want {
 			t.Errorf("%s is asked for %q, want %q", issuer, got, want)
 		}
 	}

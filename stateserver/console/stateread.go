@@ -172,7 +172,8 @@ func (r *reader) scanSnapshot(path string, keys [][]byte, from string, size int,
 				}
 				entries = nil
 			}
-			if seen++; seen > skip {
+			seen++
+			if seen > skip {
 				entries = append(entries, e)
 			}
 		}

@@ -98,7 +98,8 @@ func TestAgentAddress(t *testing.T) {
 	if got := agentAddress(cfg); got != "127.0.0.1:7080" {
 		t.Errorf("%q", got)
 	}
-	if cfg.PeerAdvertise = "pod:7080"; agentAddress(cfg) != "pod:7080" {
+	cfg.PeerAdvertise = "pod:7080"
+	if agentAddress(cfg) != "pod:7080" {
 		t.Errorf("%q", agentAddress(cfg))
 	}
 }

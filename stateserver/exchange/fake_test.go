@@ -47,7 +47,8 @@ func (n *network) breakOne() {
 	defer n.mu.Unlock()
 	at := rand.IntN(len(n.streams) + 1)
 	for p := range n.streams {
-		if at--; at < 0 {
+		at--
+		if at < 0 {
 			p.cancel()
 			return
 		}

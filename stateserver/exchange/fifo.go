@@ -24,7 +24,8 @@ func (f *fifo[T]) pop() T {
 	v := f.items[f.head]
 	var zero T
 	f.items[f.head] = zero // what it refers to can go
-	if f.head++; f.head == len(f.items) {
+	f.head++
+	if f.head == len(f.items) {
 		f.items, f.head = f.items[:0], 0
 	}
 	return v

@@ -55,7 +55,8 @@ func (h *hotKeys) count(key []byte) {
 		return
 	}
 	for k, n := range h.counts {
-		if h.counts[k] = n - 1; n == 1 {
+		h.counts[k] = n - 1
+		if n == 1 {
 			delete(h.counts, k)
 		}
 	}
@@ -71,7 +72,8 @@ func (h *hotKeys) take() (hot []*holdfastv1.HotKey) {
 		if percent := 100 * n / h.looks; percent >= hotPercent {
 			hot = append(hot, &holdfastv1.HotKey{Key: []byte(k), Percent: uint32(percent)})
 		}
-		if h.counts[k] = n / 2; n < 2 {
+		h.counts[k] = n / 2
+		if n < 2 {
 			delete(h.counts, k)
 		}
 	}

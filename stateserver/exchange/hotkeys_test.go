@@ -49,7 +49,8 @@ func TestHotKeys_HaveALargeShare(t *testing.T) {
 			fill(false)
 			h.take()
 		}
-		if fill(false); len(h.take()) > 0 {
+		fill(false)
+		if len(h.take()) > 0 {
 			t.Errorf("batches of %d: what comes no more is hot", size)
 		}
 	}

@@ -460,7 +460,8 @@ func (q *queue) answers(out []answer) (_ []answer, cutDue uint64, failed *holdfa
 		return out, 0, nil
 	}
 	for _, in := range q.due {
-		if in.due = false; in.answered > in.told {
+		in.due = false
+		if in.answered > in.told {
 			in.told = in.answered
 			out = append(out, answer{in.from.to, way{q.epoch, in.sender, q.subtask}, in.told})
 		}

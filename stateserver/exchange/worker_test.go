@@ -68,7 +68,8 @@ func (w *worker) note(f func()) {
 func (w *worker) Input(m *holdfastv1.Input) {
 	w.note(func() {
 		w.inputs = append(w.inputs, came{input: m})
-		if w.hand++; w.hand > w.port.x.limits.maxInHand+1 {
+		w.hand++
+		if w.hand > w.port.x.limits.maxInHand+1 {
 			w.j.t.Errorf("the client was sent %d inputs ahead", w.hand)
 		}
 	})
@@ -307,7 +308,8 @@ func (w *worker) take(r record) {
 	}
 	w.state.seen[id] = tally{had.count + 1, had.sum + r.n}
 	if w.level == 1 {
-		if w.out = append(w.out, r); len(w.out) == 20 {
+		w.out = append(w.out, r)
+		if len(w.out) == 20 {
 			w.flush()
 		}
 	}

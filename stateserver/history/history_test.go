@@ -65,7 +65,8 @@ type voter struct {
 
 func (v *voter) CopyHistory(_ context.Context, r *internalv1.CopyHistoryRequest, _ ...grpc.CallOption) (*internalv1.CopyHistoryResponse, error) {
 	answer := v.Copy(r)
-	if v.calls--; v.calls < 0 || proto.Size(answer) > link.MaxMessageBytes {
+	v.calls--
+	if v.calls < 0 || proto.Size(answer) > link.MaxMessageBytes {
 		return nil, errors.New("unavailable")
 	}
 	return answer, nil
@@ -93,7 +94,8 @@ func TestSummarize_LeavesOutOutdatedFigures(t *testing.T) {
 	fill(s, 1, 0, 10)
 	for step, want := range map[int]int64{10: 9, 20: 0} {
 		job := &holdfastv1.JobSummary{Name: jobName(0)}
-		if s.Summarize(job, at(step)); job.GetLag() != want {
+		s.Summarize(job, at(step))
+		if job.GetLag() != want {
 			t.Errorf("at step %d: %v, want the lag %d", step, job, want)
 		}
 	}

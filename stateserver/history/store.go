@@ -97,7 +97,8 @@ func (s *Store) Copy(r *internalv1.CopyHistoryRequest) *internalv1.CopyHistoryRe
 	out, room := &internalv1.CopyHistoryResponse{}, copySamples
 	first, _ := s.search(r.AfterMs + 1)
 	for _, f := range s.frames[first:] {
-		if out.More = room <= 0; out.More {
+		out.More = room <= 0
+		if out.More {
 			break
 		}
 		copied := &internalv1.HistoryFrame{TimeMs: f.timeMs, Jobs: map[string]*holdfastv1.JobSample{}}

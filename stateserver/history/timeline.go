@@ -98,7 +98,8 @@ func (t timeline) newest() (out []*holdfastv1.JobEvent) {
 	slices.SortStableFunc(t, func(a, b *holdfastv1.JobEvent) int { return cmp.Compare(a.TimeMs, b.TimeMs) })
 	seen := map[holdfastv1.JobEventKind]int{}
 	for _, e := range slices.Backward(t) {
-		if seen[e.Kind]++; seen[e.Kind] <= maxEvents {
+		seen[e.Kind]++
+		if seen[e.Kind] <= maxEvents {
 			e = proto.CloneOf(e)
 			delete(e.Exception.GetError().GetMetadata(), "stack")
 			out = append(out, e)

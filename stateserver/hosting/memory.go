@@ -11,7 +11,8 @@ import (
 
 // Within makes the states keep to a budget, of which each backend that has a cache takes cacheBytes. Call it before any state is opened.
 func (m *States) Within(b *budget.Budget, cacheBytes int64) {
-	if m.memory = b; b != nil {
+	m.memory = b
+	if b != nil {
 		m.cacheBytes = min(cacheBytes, b.Limit()/2) // a larger cache was the operator's choice, and must leave room for jobs
 	}
 }

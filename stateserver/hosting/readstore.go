@@ -123,7 +123,8 @@ func (l *lookup) mapEntries(group int64) error {
 
 func (l *lookup) set(i int, value []byte) error {
 	l.out.Rows[i].Found, l.out.Rows[i].Value = true, value
-	if l.bytes += len(value); l.bytes > AnswerBytes {
+	l.bytes += len(value)
+	if l.bytes > AnswerBytes {
 		return ErrAnswerTooLarge
 	}
 	return nil

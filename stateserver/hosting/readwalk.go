@@ -102,7 +102,8 @@ func walkKeys(es backend.Entries, r *internalv1.ReadStateRequest, state *keyedst
 		}
 		for _, row := range wanted[string(key)] {
 			row.Found, row.Value = true, append(row.Value, value...)
-			if size += len(value); size > AnswerBytes {
+			size += len(value)
+			if size > AnswerBytes {
 				return nil, ErrAnswerTooLarge
 			}
 		}

@@ -48,7 +48,8 @@ func TestRestore_Elsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		sub := &subject{seenBy: func(context.Context, *subject) string {
-			if asked++; asked < 2 {
+			asked++
+			if asked < 2 {
 				return ""
 			}
 			return "n2:7070"

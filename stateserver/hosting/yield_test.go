@@ -21,7 +21,8 @@ func TestYielder_PausesOnceForEachCheckpoint(t *testing.T) {
 				}
 				return 0
 			}
-			if y.yield(); time.Since(began) != c.want {
+			y.yield()
+			if time.Since(began) != c.want {
 				t.Errorf("%+v: it paused for %s", c, time.Since(began))
 			}
 		}

@@ -147,7 +147,8 @@ func (c *conn) forget(which func(*arrival) bool) {
 	if len(c.undecided) == 0 {
 		return
 	}
-	if c.undecided = slices.DeleteFunc(c.undecided, which); len(c.undecided) == 0 {
+	c.undecided = slices.DeleteFunc(c.undecided, which)
+	if len(c.undecided) == 0 {
 		c.ahead = 0
 		c.wake()
 	}

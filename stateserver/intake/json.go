@@ -34,7 +34,8 @@ func (s *jsonScan) feed(b []byte) int {
 			s.inString, s.escaped = c != '"', c == '\\'
 		case c == ' ' || c == '\n' || c == '\r' || c == '\t':
 		default:
-			if s.token(c); s.complete || s.depth > maxDepth {
+			s.token(c)
+			if s.complete || s.depth > maxDepth {
 				return i + 1
 			}
 		}

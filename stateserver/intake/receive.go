@@ -73,7 +73,8 @@ func (p *Port) newReceiver(ctx context.Context, k kind) *receiver {
 		return nil
 	}
 	r := &receiver{claim: claim{gate: p.Gate}, port: p, ctx: ctx, from: from, kind: k, limit: link.MaxMessageBytes, laterLimit: p.LaterLimits[stream.Method()]}
-	if r.open = p.isOpen(stream.Method()); r.open {
+	r.open = p.isOpen(stream.Method())
+	if r.open {
 		r.limit = smallBytes
 	}
 	return r

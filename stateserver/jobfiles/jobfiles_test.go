@@ -134,12 +134,14 @@ func TestWriteAgain_OneBudget(t *testing.T) {
 	away := &storage.Error{Op: "write", URL: "file:///x", Kind: storage.ErrUnavailable, Err: errors.New("away")}
 	parts, last := 0, 0
 	got, err := WriteAgain(context.Background(), func() ([]*holdfastv1.StateHandle, error) {
-		if parts++; parts == 1 {
+		parts++
+		if parts == 1 {
 			return nil, away
 		}
 		return []*holdfastv1.StateHandle{{Name: "part"}}, nil
 	}, func() ([]*holdfastv1.StateHandle, error) {
-		if last++; last == 1 {
+		last++
+		if last == 1 {
 			return nil, fmt.Errorf("the operator state: %w", away)
 		}
 		return []*holdfastv1.StateHandle{coordinator.InlineOperatorState(nil)}, nil
@@ -164,7 +166,8 @@ func TestWriteAgain_LongUpload(t *testing.T) {
 			return []*holdfastv1.StateHandle{{Name: "part"}}, nil
 		}
 		if _, err := WriteAgain(t.Context(), parts, func() ([]*holdfastv1.StateHandle, error) {
-			if last++; last == 1 {
+			last++
+			if last == 1 {
 				return nil, away
 			}
 			return []*holdfastv1.StateHandle{coordinator.InlineOperatorState(nil)}, nil

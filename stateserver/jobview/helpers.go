@@ -38,7 +38,8 @@ func (g Graph) Operator(uid string) *holdfastv1.Operator {
 // fold sets the operators that each chain shows.
 func (g Graph) fold() {
 	for _, c := range g {
-		if c.Shown = slices.DeleteFunc(slices.Clone(c.Operators), g.IsHelper); len(c.Shown) == 0 {
+		c.Shown = slices.DeleteFunc(slices.Clone(c.Operators), g.IsHelper)
+		if len(c.Shown) == 0 {
 			c.Shown = c.Operators[:1]
 		}
 	}

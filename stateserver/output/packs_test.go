@@ -23,7 +23,8 @@ func TestChoosePack_ADayAway(t *testing.T) {
 			for run := choosePack(entries); run != nil; run = choosePack(entries) {
 				pack, start := &holdfastv1.OutputUnit{Pack: &holdfastv1.Pack{}}, slices.Index(entries, run[0])
 				for _, u := range run {
-					if pack.Size += u.Size; u.Pack == nil {
+					pack.Size += u.Size
+					if u.Pack == nil {
 						pack.Size += indexEntryBytes
 					}
 				}

@@ -54,7 +54,8 @@ func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf)
 			properties = map[string]string{}
 		}
 		absent := connector.Published(k) && old == nil || old != nil && old.Properties[partitionerProperty] == ""
-		if delete(properties, partitionerProperty); !absent || p != partitionerOf(&holdfastv1.SinkSpec{DeliveryGuarantee: k.DeliveryGuarantee}) {
+		delete(properties, partitionerProperty)
+		if !absent || p != partitionerOf(&holdfastv1.SinkSpec{DeliveryGuarantee: k.DeliveryGuarantee}) {
 			properties[partitionerProperty] = p
 		}
 		k.Properties = properties

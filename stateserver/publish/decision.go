@@ -51,7 +51,8 @@ func decide(id string, s Sequence, f Found, confirmed bool) decision {
 	if r, ok := answered(s, f); ok {
 		return decision{deed: mark, marker: r}
 	}
-	if d.problem = uncertain(id, s, why); f.Marker != nil && f.Marker.Closed {
+	d.problem = uncertain(id, s, why)
+	if f.Marker != nil && f.Marker.Closed {
 		d.problem = closedElsewhere(id, why)
 	}
 	return d

@@ -55,7 +55,8 @@ func (p *publisher) round(ctx context.Context) (next nextRound, err error) {
 // takeAhead returns the marker that was read ahead, once, if it leads to publishing or resting. Any other decision needs a fresh marker.
 func (p *publisher) takeAhead(s Sequence) (Found, bool) {
 	f := p.ahead
-	if p.ahead = nil; f == nil {
+	p.ahead = nil
+	if f == nil {
 		return Found{}, false
 	}
 	d := decide(p.id, s, *f, false)
@@ -122,7 +123,8 @@ func (p *publisher) confirm(ctx context.Context, f Found) (Sequence, error) {
 	case !ok:
 		return s, errOver
 	}
-	if s = p.known(s); f.Version == "" {
+	s = p.known(s)
+	if f.Version == "" {
 		return s, nil
 	}
 	again, err := p.target.Marker(ctx, s)

@@ -120,7 +120,8 @@ func stops(ctx context.Context, err error) bool {
 // failed is E11: what is known is thrown away, a while passes, and the leader is asked
 // whether the assignment is current.
 func (p *publisher) failed(ctx context.Context, err error) error {
-	if p.failures++; p.failures == 1 {
+	p.failures++
+	if p.failures == 1 {
 		p.failing = time.Now()
 	}
 	level := slog.LevelInfo

@@ -36,7 +36,8 @@ func (r *Reader) openOutside(ctx context.Context, uid, name string) error {
 			fmt.Sprintf("the manifest in %s is not the one that the job was submitted with", s.Path)))
 	}
 	r.outside = &outsideSnapshot{snap, snapshots.Wanted{OperatorUID: uid, StateName: name}}
-	if s.Descriptor = snap.State(uid, name); s.Descriptor == nil {
+	s.Descriptor = snap.State(uid, name)
+	if s.Descriptor == nil {
 		return nil
 	}
 	o := snap.Operator(uid)

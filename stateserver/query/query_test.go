@@ -25,7 +25,8 @@ func TestOnNewest_FollowsCheckpoints(t *testing.T) {
 			q.Source.CheckpointID = c.newest[len(reads)]
 			return q, nil
 		}, func(q coordinator.QueriedState) error {
-			if reads = append(reads, q.Source.CheckpointID); q.Source.CheckpointID < 3 {
+			reads = append(reads, q.Source.CheckpointID)
+			if q.Source.CheckpointID < 3 {
 				return fs.ErrNotExist
 			}
 			return nil

@@ -75,7 +75,8 @@ func (c *concatenating) onCall(uid string, call *simplev1.Call) []*simplev1.Answ
 	}
 	changes := &simplev1.Changes{Values: &simplev1.Column{}}
 	for key, sum := range sums {
-		if changes.KeyIndexes = append(changes.KeyIndexes, uint32(key)); failed[uint32(key)] {
+		changes.KeyIndexes = append(changes.KeyIndexes, uint32(key))
+		if failed[uint32(key)] {
 			sum = nil
 		}
 		add(changes.Values, sum)

@@ -167,7 +167,8 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 		if a.folds && r.Value == nil || (a.folds || a.accumulates) && (cause != a.emitted || !a.emitsOneEach(a.batch)) {
 			return a.notOneEach()
 		}
-		if a.emitted++; a.err == nil {
+		a.emitted++
+		if a.err == nil {
 			err = a.to.Emit(o.GetOutput(), cause, r, time)
 		}
 	}
@@ -191,7 +192,8 @@ func (a *answerReader) checkKeys(keys cells, u *use) {
 func (a *answerReader) more(records *simplev1.Records, u *use) func(i int) *rounds.More {
 	n, partitions, times := int(records.GetCount()), records.GetPartitions(), records.GetTimestamps()
 	headers, topics := a.column("headers", records.GetHeaders(), n), a.column("topics", records.GetTopics(), n)
-	if a.numbers("partitions", len(partitions), n); u.custom && len(partitions) == 0 {
+	a.numbers("partitions", len(partitions), n)
+	if u.custom && len(partitions) == 0 {
 		a.fail("an output has no partitions, but it goes to an input with PARTITIONING_CUSTOM")
 	}
 	var has rounds.Has

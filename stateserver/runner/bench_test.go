@@ -35,7 +35,8 @@ func counted(call *simplev1.Call) *simplev1.Changes {
 	old, n := call.States[0], len(call.Keys.Lengths)
 	c := &simplev1.Changes{KeyIndexes: make([]uint32, n), Values: &simplev1.Column{Data: make([]byte, 8*n), Lengths: make([]int32, n)}}
 	for i, length := range old.Lengths {
-		if c.KeyIndexes[i], c.Values.Lengths[i] = uint32(i), 8; length > 0 {
+		c.KeyIndexes[i], c.Values.Lengths[i] = uint32(i), 8
+		if length > 0 {
 			old.Data = old.Data[copy(c.Values.Data[8*i:], old.Data[:8]):]
 		}
 	}

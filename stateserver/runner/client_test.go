@@ -115,7 +115,8 @@ func (p *program) start(addresses ...string) (wait func() *simplev1.End) {
 	}()
 	p.t.Cleanup(func() {
 		cancel()
-		if <-done; p.t.Failed() {
+		<-done
+		if p.t.Failed() {
 			p.with(func() { p.t.Logf("the log of %s: %q", p.plan.JobName, p.logs[max(len(p.logs)-20, 0):]) })
 		}
 	})
@@ -182,7 +183,8 @@ func (p *program) once(ctx context.Context, address string) (*simplev1.End, erro
 		case m.GetLog() != nil:
 			p.with(func() { p.logs = append(p.logs, m.GetLog().Level+" "+m.GetLog().Text) })
 		case m.GetHeartbeat() != nil:
-			if p.with(func() { p.ticket = m.GetHeartbeat().Ticket }); !p.deaf {
+			p.with(func() { p.ticket = m.GetHeartbeat().Ticket })
+			if !p.deaf {
 				send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Heartbeat{Heartbeat: &simplev1.Heartbeat{}}})
 			}
 		default:
@@ -219,7 +221,8 @@ func (p *program) answer(c *simplev1.Call) []*simplev1.Answer {
 	}
 	values, keys, ownKeys := cells(c.Records.GetValues()), cells(c.Keys), cells(c.Records.GetKeys())
 	for r.index = range int(c.Records.GetCount()) {
-		if r.value = values[r.index]; c.Keys != nil {
+		r.value = values[r.index]
+		if c.Keys != nil {
 			r.key = keys[c.KeyIndexes[r.index]]
 		} else if ownKeys != nil {
 			r.key = ownKeys[r.index]
@@ -269,7 +272,8 @@ func (r *record) change(state int, op simplev1.Operation, mapKey, value []byte) 
 	c, key := r.answer.Changes[state], r.KeyIndexes[r.index]
 	c.KeyIndexes, c.Operations = append(c.KeyIndexes, key), append(c.Operations, op)
 	add(c.Values, value)
-	switch add(c.MapKeys, mapKey); op {
+	add(c.MapKeys, mapKey)
+	switch op {
 	case simplev1.Operation_OPERATION_SET:
 		r.states[state][key] = value
 	case simplev1.Operation_OPERATION_ADD:
@@ -291,7 +295,8 @@ func (r *record) timer(op simplev1.TimerOperation, at int64) {
 }
 
 func add(c *simplev1.Column, cell []byte) {
-	if c.Data, c.Lengths = append(c.Data, cell...), append(c.Lengths, int32(len(cell))); cell == nil {
+	c.Data, c.Lengths = append(c.Data, cell...), append(c.Lengths, int32(len(cell)))
+	if cell == nil {
 		c.Lengths[len(c.Lengths)-1] = -1
 	}
 }
@@ -307,7 +312,8 @@ func columnOf(all ...string) *simplev1.Column {
 func cells(c *simplev1.Column) (all [][]byte) {
 	data := append([]byte{}, c.GetData()...)
 	for _, n := range c.GetLengths() {
-		if all = append(all, nil); n >= 0 {
+		all = append(all, nil)
+		if n >= 0 {
 			all[len(all)-1], data = data[:n:n], data[n:]
 		}
 	}

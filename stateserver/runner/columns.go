@@ -26,7 +26,8 @@ func (c *cells) next() []byte {
 		return nil
 	}
 	n := c.lengths[0]
-	if c.lengths = c.lengths[1:]; n < 0 {
+	c.lengths = c.lengths[1:]
+	if n < 0 {
 		return nil
 	}
 	cell := c.data[:n:n]
@@ -65,7 +66,8 @@ func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 	c.numbers(name, len(column.GetLengths()), rows)
 	sum := 0
 	for _, n := range column.GetLengths() {
-		if sum += max(int(n), 0); n < -1 {
+		sum += max(int(n), 0)
+		if n < -1 {
 			c.fail("the column %s has the length %d, but lengths must be at least -1", name, n)
 		}
 	}
@@ -96,7 +98,8 @@ func (c *checker) elements(list []byte, isMap bool, bytes int) (all [][]byte) {
 			c.fail("a list or map ends within an element")
 			return nil
 		}
-		if all, list = append(all, e.Value), rest; !isMap || len(all)%2 == 0 {
+		all, list = append(all, e.Value), rest
+		if !isMap || len(all)%2 == 0 {
 			c.size("an element", e.Value, bytes)
 		}
 	}

@@ -66,7 +66,8 @@ func (s *encodingSink) serialize(r row, to *sink.Record) error {
 	if err != nil && errors.As(err, new(*rows.Mismatch)) {
 		s.session.end(ending{endOf(refusal{fmt.Errorf("a row does not fit the schema of the topic %q: %w", s.topics[topic], err)})})
 	}
-	if to.Key = slices.Clone(key); value != nil {
+	to.Key = slices.Clone(key)
+	if value != nil {
 		to.Value = append(to.Value[:0], value...)
 	}
 	return err

@@ -127,7 +127,8 @@ func TestFold_AWindowLargerThanACall(t *testing.T) {
 		}
 		return nil
 	}
-	if same(t, p.set(interval, "20 ms").finish(c).lines("print"), "k 1000-1010 8000"); p.streams != 2 {
+	same(t, p.set(interval, "20 ms").finish(c).lines("print"), "k 1000-1010 8000")
+	if p.streams != 2 {
 		t.Errorf("the program had %d streams, want 2", p.streams)
 	}
 }

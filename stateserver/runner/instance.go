@@ -200,7 +200,8 @@ func (in *instance) records(b *rounds.Batch) *simplev1.Records {
 	for i := range b.Rows {
 		r := &b.Rows[i]
 		in.values.Add(r.Value)
-		if keys = keys || r.Key != nil; r.More != nil {
+		keys = keys || r.Key != nil
+		if r.More != nil {
 			has |= r.More.Has
 		}
 	}

@@ -23,7 +23,8 @@ func (b *planner) kafkaSource(k *simplev1.KafkaSource) (source.Source, error) {
 	}
 	src := kafka.NewTopicsSource(k.GetTopics(), properties)
 	if k.GetTopicPattern() != "" {
-		if src = kafka.NewTopicPatternSource(k.GetTopicPattern(), properties); len(k.GetTopics()) > 0 {
+		src = kafka.NewTopicPatternSource(k.GetTopicPattern(), properties)
+		if len(k.GetTopics()) > 0 {
 			return nil, errors.New("a source must have either topics or a pattern, but this one has both")
 		}
 	}

@@ -93,7 +93,8 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 
 // findJob finds the name of the job that the slots will work for. Rights and secrets go by that, whatever else the plan says.
 func (b *planner) findJob(ctx context.Context) (err error) {
-	if b.job = b.env.JobName; b.plan.GetSubmitted() != nil {
+	b.job = b.env.JobName
+	if b.plan.GetSubmitted() != nil {
 		b.job, err = b.nameOf(ctx, b.plan.GetSubmitted().GetJobId())
 	}
 	if err == nil {
@@ -190,7 +191,8 @@ func (b *planner) build() error {
 	}
 	return b.eachStep(func(i int, s *simplev1.Step, step rounds.Step) error {
 		outputs, err := b.step(i, s, step)
-		if b.outputs = append(b.outputs, outputs); err != nil || s.GetOnError() == nil {
+		b.outputs = append(b.outputs, outputs)
+		if err != nil || s.GetOnError() == nil {
 			return err
 		}
 		return b.setPolicy(step.UID, s.GetOnError())
@@ -213,7 +215,8 @@ func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 		if err != nil {
 			return err
 		}
-		if action = chain.DeadLetter(nil, e.GetDeadLetterTopic()); to != nil {
+		action = chain.DeadLetter(nil, e.GetDeadLetterTopic())
+		if to != nil {
 			action = chain.DeadLetter(to, "")
 		}
 	default:
@@ -231,7 +234,8 @@ func (b *planner) noteUses(i int, s *simplev1.Step, step rounds.Step) error {
 		}
 		uses := b.uses[in.GetStep()]
 		u := cmp.Or(uses[in.GetOutput()], &use{})
-		if uses[in.GetOutput()] = u; isKeyed(in) && !slices.Contains(u.keyTypes, keyType(in)) {
+		uses[in.GetOutput()] = u
+		if isKeyed(in) && !slices.Contains(u.keyTypes, keyType(in)) {
 			u.keyTypes = append(u.keyTypes, keyType(in))
 		}
 		u.kafka, u.custom = u.kafka || s.GetKafkaSink() != nil, u.custom || in.GetPartitioning() == simplev1.Partitioning_PARTITIONING_CUSTOM

@@ -141,7 +141,8 @@ func TestEnds(t *testing.T) {
 		old.awaitLog("holdfast rollback")
 		b.words("in", 1, 1)
 		same(t, next.await("print", 1), "w0=2")
-		if same(t, old.lines("print"), "w0=1"); old.streamCount() == streams {
+		same(t, old.lines("print"), "w0=1")
+		if old.streamCount() == streams {
 			t.Error("it has opened no other stream")
 		}
 	})
@@ -228,7 +229,8 @@ func TestPace_SlowFunctionsGetFewRecords(t *testing.T) {
 				return work(r)
 			}
 			p := newProgram(t, fmt.Sprintf("job_name: %q steps { given_source {} }", slow)+counterSteps, fns).set(interval, "50 ms").give(0, make([]given, 130)...)
-			if p.finish(c.For(t)); p.largest > 50 {
+			p.finish(c.For(t))
+			if p.largest > 50 {
 				t.Errorf("it has got %d records at once, which take more than a second", p.largest)
 			}
 		})
@@ -242,7 +244,8 @@ func TestPace_AProgramFarAwayGetsBatches(t *testing.T) {
 		time.Sleep(30 * time.Millisecond) // this is the way there and back
 		return nil
 	}
-	if p.finish(cluster(t, 1)); p.largest < 4 {
+	p.finish(cluster(t, 1))
+	if p.largest < 4 {
 		t.Errorf("it has got at most %d records at once", p.largest)
 	}
 }
@@ -267,7 +270,8 @@ func TestFailedRecords(t *testing.T) {
 	step := func(uid string, value func(*record) string) func(*record) error {
 		return func(r *record) error {
 			i, _ := strconv.Atoi(strings.Fields(string(r.value))[0])
-			if r.emit(0, fmt.Append(nil, i%7), value(r)); bad[i] == uid {
+			r.emit(0, fmt.Append(nil, i%7), value(r))
+			if bad[i] == uid {
 				return errBad
 			}
 			return nil
@@ -281,7 +285,8 @@ func TestFailedRecords(t *testing.T) {
 		).set(interval, "20 ms", "restart-strategy.type", "none")
 	}
 	end := begin("fail").start(c.Addresses()...)()
-	if contains(t, end.Message, fmt.Sprintf("in[%d] offset 3: operator key: TestError: this record is bad", records[0].Partition)); end.JobStatus != "FAILED" || end.ExitStatus != 1 {
+	contains(t, end.Message, fmt.Sprintf("in[%d] offset 3: operator key: TestError: this record is bad", records[0].Partition))
+	if end.JobStatus != "FAILED" || end.ExitStatus != 1 {
 		t.Errorf("got %v", end)
 	}
 	for _, n := range []string{"1", "2"} {
@@ -305,7 +310,8 @@ func TestFailedTimers_AreSkipped(t *testing.T) {
 	var records []given
 	var want []string
 	for i := range 200 {
-		if records = append(records, given{strconv.Itoa(i), "", 1}); i%50 != 7 {
+		records = append(records, given{strconv.Itoa(i), "", 1})
+		if i%50 != 7 {
 			want = append(want, fmt.Sprint(i, " 1"))
 		}
 	}

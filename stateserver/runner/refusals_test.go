@@ -201,7 +201,8 @@ func TestFuzz_NothingHarmsTheNode(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if t.Log(ends); ends["INVALID_JOB_SPEC"] == 0 || ends["PROTOCOL_VIOLATION"] == 0 {
+	t.Log(ends)
+	if ends["INVALID_JOB_SPEC"] == 0 || ends["PROTOCOL_VIOLATION"] == 0 {
 		t.Error("the changes are too mild")
 	}
 	answering(t, "after", right).finish(c)

@@ -89,7 +89,8 @@ func (b *broker) read(topic string, n int) (all []*kgo.Record) {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience())
 	defer cancel()
 	for len(all) < n {
-		if all = append(all, k.PollFetches(ctx).Records()...); ctx.Err() != nil {
+		all = append(all, k.PollFetches(ctx).Records()...)
+		if ctx.Err() != nil {
 			b.t.Fatalf("the topic %s has %d records, want %d", topic, len(all), n)
 		}
 	}

@@ -138,7 +138,8 @@ func (x *session) answered(a *simplev1.Answer) {
 		}
 		return
 	}
-	if c.bytes, x.heldBytes = c.bytes+bytes, x.heldBytes+bytes; x.heldBytes > maxAnswerBytes {
+	c.bytes, x.heldBytes = c.bytes+bytes, x.heldBytes+bytes
+	if x.heldBytes > maxAnswerBytes {
 		x.end(violation("S8", "answers have more than %d bytes", maxAnswerBytes))
 		return
 	}

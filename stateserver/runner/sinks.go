@@ -73,7 +73,8 @@ func serialize(r row, to *sink.Record) error {
 	} else {
 		to.Value = append(to.Value, r.Value...)
 	}
-	if to.Key = r.Key; r.More == nil {
+	to.Key = r.Key
+	if r.More == nil {
 		return nil
 	}
 	if r.Has(rounds.HasTopic) {

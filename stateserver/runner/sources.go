@@ -82,7 +82,8 @@ func rowsOf(keys, headers, positions bool) rounds.Reader {
 		var room []rounds.More
 		var topic []byte
 		return func(run *slot.Run, i int) (r row) {
-			if r.Value = run.Value(i); keys {
+			r.Value = run.Value(i)
+			if keys {
 				r.Key = run.Key(i)
 			}
 			if !headers && !positions {

@@ -159,7 +159,8 @@ func (b *planner) window(i int, step rounds.Step, w *simplev1.Window, arguments 
 	b.keepProvisionalValues(b.plan.GetSteps()[i], in[0])
 	var d durations
 	windows, how := d.assigner(w.GetAssigner()), rounds.Window{Aggregate: rounds.Aggregate(aggregate), Kind: text(w.GetAggregateKind()), Type: typ, Late: late}
-	if how.Lateness, how.Early = d.of("allowed_lateness_ms", w.GetAllowedLatenessMs()), d.of("early_results_ms", w.GetEarlyResultsMs()); d.err != nil {
+	how.Lateness, how.Early = d.of("allowed_lateness_ms", w.GetAllowedLatenessMs()), d.of("early_results_ms", w.GetEarlyResultsMs())
+	if d.err != nil {
 		return nil, d.err
 	}
 	if w.Fold != nil {
@@ -271,7 +272,8 @@ func mergeRows(former, update row) (row, error) {
 			if seen[string(s.Name)] {
 				continue
 			}
-			if seen[string(s.Name)] = true; len(seen) > 1 {
+			seen[string(s.Name)] = true
+			if len(seen) > 1 {
 				merged = append(merged, ',')
 			}
 			merged = append(append(append(merged, s.Key...), ':'), s.Value...)

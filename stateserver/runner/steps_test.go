@@ -165,7 +165,8 @@ func testEventTimers(t *testing.T, c *harness.Cluster) {
 				r.timer(setEvent, r.time()+30)
 				return nil
 			}
-			if r.emit(0, nil, fmt.Sprintf("%s %d", r.key, r.count())); r.time() == 1010 {
+			r.emit(0, nil, fmt.Sprintf("%s %d", r.key, r.count()))
+			if r.time() == 1010 {
 				r.timer(deleteEvent, 1020)
 				r.timer(setEvent, 1015)
 			}

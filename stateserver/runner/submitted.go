@@ -66,7 +66,8 @@ func edgeRowsOf(s *simplev1.Step) rounds.Reader {
 	return func() func(*slot.Run, int) row {
 		var list []byte
 		return func(run *slot.Run, i int) (r row) {
-			if r.Value = run.Value(i); keys {
+			r.Value = run.Value(i)
+			if keys {
 				r.Key = run.Key(i)
 			}
 			if why := run.Unreadable(i); why != nil || decoded && len(r.Value) > maxEdgeRow {

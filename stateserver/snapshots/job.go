@@ -55,7 +55,8 @@ func jobManifest(snap *coordinator.Snapshot) *holdfastv1.CheckpointMetadata {
 				}
 				s.Snapshots = []*holdfastv1.StateSnapshot{x}
 			}
-			if s.OperatorState = nativeOperatorState(coordinator.OperatorStatePart(ackOf(snap, v.Subtasks[i].ID).GetHandles()), uid); unkeyed && snap.Checkpoint.Id == 0 {
+			s.OperatorState = nativeOperatorState(coordinator.OperatorStatePart(ackOf(snap, v.Subtasks[i].ID).GetHandles()), uid)
+			if unkeyed && snap.Checkpoint.Id == 0 {
 				s.OperatorState = &holdfastv1.Content{}
 			}
 			op.Subtasks = append(op.Subtasks, s)

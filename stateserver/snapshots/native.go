@@ -132,7 +132,8 @@ type nativeState struct {
 // Next implements [backend.Entries].
 func (s *nativeState) Next() bool {
 	for {
-		if s.n.ended = s.n.ended || !s.n.have && !s.n.es.Next(); s.n.ended {
+		s.n.ended = s.n.ended || !s.n.have && !s.n.es.Next()
+		if s.n.ended {
 			return false
 		}
 		s.n.have = false

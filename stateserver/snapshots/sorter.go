@@ -52,7 +52,8 @@ func (s *sorter) add(r record) error {
 	both = append(append(both, r.key...), r.value...)
 	r.key, r.value = both[:len(r.key):len(r.key)], both[len(r.key):]
 	s.run = append(s.run, r)
-	if s.bytes += len(both) + recordOverhead; s.bytes < s.room {
+	s.bytes += len(both) + recordOverhead
+	if s.bytes < s.room {
 		return nil
 	}
 	return s.spill()

@@ -52,7 +52,8 @@ func (s *Spool) Append(sink int, b *holdfastv1.OutputBatch) error {
 	if s.err != nil {
 		return s.err
 	}
-	if s.err = s.append(sink, b); s.err != nil {
+	s.err = s.append(sink, b)
+	if s.err != nil {
 		return s.err
 	}
 	return nil
@@ -87,12 +88,14 @@ func (s *Spool) Cut(checkpoint uint64) error {
 		t := &s.tracks[i]
 		c.at[i] = t.end
 		if t.file != nil && t.last().end-t.last().begin >= cutBytes {
-			if s.err = t.seal(); s.err != nil {
+			s.err = t.seal()
+			if s.err != nil {
 				return s.err
 			}
 		}
 	}
-	if s.cuts = append(s.cuts, c); len(s.cuts) > CutsKept {
+	s.cuts = append(s.cuts, c)
+	if len(s.cuts) > CutsKept {
 		s.cuts = s.cuts[1:]
 	}
 	return nil

@@ -63,7 +63,8 @@ func parseLocation(raw, forbidden string) (Location, error) {
 		return invalid("has no slash after the scheme; it is written like %s://...", l.Scheme)
 	}
 	if l.Scheme == "hdfs" && l.Authority == "" {
-		if l.Authority = hadoop.DefaultNameNode(); l.Authority == "" {
+		l.Authority = hadoop.DefaultNameNode()
+		if l.Authority == "" {
 			return invalid("names no name node, and core-site.xml of HADOOP_CONF_DIR has none in fs.defaultFS; write hdfs://host:port/path")
 		}
 	}

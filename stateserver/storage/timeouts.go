@@ -299,7 +299,8 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 		}
 	}
 	n := copy(p, r.rest)
-	if r.rest = r.rest[n:]; len(r.rest) > 0 {
+	r.rest = r.rest[n:]
+	if len(r.rest) > 0 {
 		return n, nil
 	}
 	err := r.after

@@ -124,7 +124,8 @@ func (bs *barriers) follow(v coordinator.SubtaskView) {
 func (bs *barriers) offer(p *coordinator.PendingView) {
 	x, h, first := bs.x, &bs.x.hold, time.Time{}
 	if e := h.edges; e != nil && e.inputs {
-		if e.port.Pending(p.ID, p.InFlight); bs.aligned != p.ID {
+		e.port.Pending(p.ID, p.InFlight)
+		if bs.aligned != p.ID {
 			return
 		}
 		if feature.LiveRescale.EnabledAt(x.node.ClusterVersion()) {
@@ -146,7 +147,8 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 	at := x.hold.time.atCut(f)
 	passedOn, end := h.time.cutMark(at), h.time.endAtCut(f)
 	if !feature.KeptWindows.EnabledAt(x.node.ClusterVersion()) {
-		if end = nil; passedOn != nil {
+		end = nil
+		if passedOn != nil {
 			passedOn.Vacant = false
 		}
 	}

@@ -156,7 +156,8 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 		if s.MaxTimestampMs != nil {
 			p.Newest = max(*s.MaxTimestampMs, math.MinInt64+1)
 		}
-		if p.Shown = p.Newest; s.DataTimestampMs != nil {
+		p.Shown = p.Newest
+		if s.DataTimestampMs != nil {
 			p.Shown = min(*s.DataTimestampMs, p.Newest)
 		}
 		t.noticeEarlyTimers(s.Split, p.Newest)
@@ -273,7 +274,8 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 	m := watermark.Mark{Time: f.TimeMs, Idle: f.Idle}
 	switch {
 	case len(t.underWay) > 0 && t.underWay[0].Time == m.Time && t.underWay[0].Idle == m.Idle:
-		if m = t.underWay[0]; f.StateNearLimit {
+		m = t.underWay[0]
+		if f.StateNearLimit {
 			t.room.giveUp(m, keyIsFull)
 		}
 		t.underWay = t.underWay[1:]

@@ -108,7 +108,8 @@ const beatsOfSilence = 8
 
 // checkHeard ends the stream of a silent client, and any stream of a node that cannot serve. The caller holds mu.
 func (x *session) checkHeard() {
-	if x.silent++; x.silent > beatsOfSilence {
+	x.silent++
+	if x.silent > beatsOfSilence {
 		x.log.Warn("no heartbeat for the session timeout; ending the stream")
 		x.fail(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, fmt.Sprintf(
 			"no heartbeat came for the session timeout of %s; send one every %s from a thread that user code cannot block (rule 3.3 of docs/protocol.md)", x.s.cfg.SessionTimeout, x.s.cfg.HeartbeatInterval)))

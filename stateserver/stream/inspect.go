@@ -122,7 +122,8 @@ func (h *Sessions) peek(ctx context.Context, job string, ask *holdfastv1.Peek, o
 		if !x.runs(ask.Operator) {
 			continue
 		}
-		if out.Subtasks++; x.hello.Process == nil {
+		out.Subtasks++
+		if x.hello.Process == nil {
 			out.OutdatedSubtasks++
 		} else if ask.WaitMs > 0 {
 			x.startPeek(p, ask)
@@ -164,7 +165,8 @@ func (x *session) runs(name string) bool {
 func (x *session) startPeek(p *peek, ask *holdfastv1.Peek) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.peeks = append(x.peeks, p); len(x.peeks) <= maxPeeks && len(x.out) < outgoingQueue/2 {
+	x.peeks = append(x.peeks, p)
+	if len(x.peeks) <= maxPeeks && len(x.out) < outgoingQueue/2 {
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Peek{Peek: ask}})
 	}
 }

@@ -149,7 +149,8 @@ func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 	}
 	coordinator.FillSplits(f.Splits)
 	added := slices.DeleteFunc(f.Splits, func(s *holdfastv1.Split) bool { return have[splitID{s.Topic, s.Partition}] })
-	if d.releaseTime(len(added) > 0); len(added) == 0 {
+	d.releaseTime(len(added) > 0)
+	if len(added) == 0 {
 		return
 	}
 	coordinator.ShortenSplits(added, d.x.node.ClusterVersion())

@@ -63,7 +63,8 @@ func countEntries(st scanner, state uint32) (n int) {
 	var after keyedstate.Cursor
 	for {
 		page, next, done, err := st.Scan(state, after, pageEntries, pageBytes)
-		if n += len(page.KeyLengths); done || err != nil {
+		n += len(page.KeyLengths)
+		if done || err != nil {
 			return n
 		}
 		after = next

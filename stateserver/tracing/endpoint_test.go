@@ -20,7 +20,8 @@ func TestExporter_FindsThePathForTraces(t *testing.T) {
 	} {
 		var requests atomic.Int32
 		collector := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if requests.Add(1); r.URL.Path != c.served {
+			requests.Add(1)
+			if r.URL.Path != c.served {
 				http.NotFound(w, r)
 			}
 		}))

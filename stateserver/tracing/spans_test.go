@@ -60,7 +60,8 @@ func TestSpans_GoFromCutToCut(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the spans are\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	if i.before = nil; i.start().UnixMilli() != 1500 {
+	i.before = nil
+	if i.start().UnixMilli() != 1500 {
 		t.Errorf("the first interval of a job begins at %d", i.start().UnixMilli())
 	}
 }

@@ -117,7 +117,8 @@ func (d *Decoder) Entry(e *holdfastv1.StateEntry, keysOnly bool) (out Entry) {
 	if keysOnly {
 		return out
 	}
-	if out.Found = new(e.GetFound()); !e.GetFound() || out.Timer != nil {
+	out.Found = new(e.GetFound())
+	if !e.GetFound() || out.Timer != nil {
 		return out
 	}
 	var err error

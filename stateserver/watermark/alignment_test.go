@@ -26,7 +26,8 @@ func TestMember_WaitsWhileItIsAhead(t *testing.T) {
 		if m.Waits(c.own, now) {
 			t.Errorf("%s: it waits before it has heard of others", name)
 		}
-		if m.Heard(c.slowest, now); m.Waits(c.own, now.Add(c.after)) != c.want {
+		m.Heard(c.slowest, now)
+		if m.Waits(c.own, now.Add(c.after)) != c.want {
 			t.Errorf("%s: it waits: %v", name, !c.want)
 		}
 	}
@@ -38,7 +39,8 @@ func TestMember_NobodyWaitsForOneThatIsIdleOrStalled(t *testing.T) {
 	step := func(what string, by time.Duration, mark Mark, want int64) {
 		t.Helper()
 		now = now.Add(by)
-		if m.Waits(mark, now); m.Time(now) != want {
+		m.Waits(mark, now)
+		if m.Time(now) != want {
 			t.Errorf("%s: others wait for %d, want %d", what, m.Time(now), want)
 		}
 	}
@@ -59,7 +61,8 @@ func TestGroups_KnowTheSlowestOfHostsThatReport(t *testing.T) {
 	if g.Slowest(a) != 5 || g.Slowest(b) != 1 {
 		t.Errorf("the slowest are at %d and %d", g.Slowest(a), g.Slowest(b))
 	}
-	if g.Report("n2", map[Group]int64{a: 9}, now.Add(believed)); g.Slowest(a) != 9 || g.Slowest(b) != End {
+	g.Report("n2", map[Group]int64{a: 9}, now.Add(believed))
+	if g.Slowest(a) != 9 || g.Slowest(b) != End {
 		t.Errorf("without the silent host the slowest are at %d and %d", g.Slowest(a), g.Slowest(b))
 	}
 }

@@ -243,7 +243,8 @@ func TestLeast_DoesNotJumpToTheTimeOfAnotherSource(t *testing.T) {
 		l.put(i, Mark{Time: at, Idle: true, Settled: true})
 	}
 	l.look()
-	if wantTimes(t, "while payments are backfilled", l.Mark(), 7000, 1000); l.HeldBackBy() != 2 {
+	wantTimes(t, "while payments are backfilled", l.Mark(), 7000, 1000)
+	if l.HeldBackBy() != 2 {
 		t.Errorf("held back by input %d", l.HeldBackBy())
 	}
 }
@@ -266,7 +267,8 @@ func TestDataTime_PassesNoRecordInOrder(t *testing.T) {
 			}
 			data = m.DataTime()
 			i := rapid.IntRange(0, 2).Draw(t, "split")
-			if newest[i] += rapid.Int64Range(0, 100_000).Draw(t, "step"); newest[i]-strategy.Delay.Milliseconds() <= data {
+			newest[i] += rapid.Int64Range(0, 100_000).Draw(t, "step")
+			if newest[i]-strategy.Delay.Milliseconds() <= data {
 				t.Fatalf("data time %d has passed split %d at %d", data, i, newest[i])
 			}
 			s.told(i, newest[i], rapid.Bool().Draw(t, "at its end"), now)

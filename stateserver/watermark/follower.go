@@ -25,7 +25,8 @@ func (s *Source) Follow() { s.follows = &follower{} }
 func (s *Source) Written(marks []Mark, now time.Time) {
 	f := s.follows
 	if f.written == nil {
-		if f.written = NewLeast(None, len(marks)); s.strategy.MaxIdleLag > 0 {
+		f.written = NewLeast(None, len(marks))
+		if s.strategy.MaxIdleLag > 0 {
 			f.written.KeepDataTime(None, s.strategy.MaxIdleLag)
 		}
 	}

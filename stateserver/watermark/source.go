@@ -176,7 +176,8 @@ func (s *Source) Mark(now time.Time) Mark {
 		return *s.end
 	}
 	standing := Mark{Time: s.least.now.Time}.WithDataTime(s.least.Mark().DataTime())
-	if standing.Loading = s.loading && len(s.splits) > 0; standing.Loading {
+	standing.Loading = s.loading && len(s.splits) > 0
+	if standing.Loading {
 		return standing
 	}
 	if s.follows != nil {

@@ -247,7 +247,8 @@ func (l *Least) moveWatermark() {
 	by := l.slowestBusy()
 	l.now.Settled, l.now.Vacant, l.now.Loading = false, false, by >= 0 && l.inputs[by].Loading
 	if by >= 0 {
-		if l.standing, l.now.Idle = false, false; !l.now.Loading {
+		l.standing, l.now.Idle = false, false
+		if !l.now.Loading {
 			l.raise(l.inputs[by].Time)
 		}
 		return

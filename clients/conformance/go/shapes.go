@@ -77,7 +77,8 @@ func (b *bench) FlatMap(_ string, out holdfast.Collector[string]) error {
 	if err != nil {
 		return err
 	}
-	if b.seen++; b.seen == b.records/2 || b.seen == b.records {
+	b.seen++
+	if b.seen == b.records/2 || b.seen == b.records {
 		out.Collect("{}")
 	}
 	return b.count.Update(n + 1)

@@ -71,7 +71,8 @@ func page(results []conformance.Result) string {
 			if c.language != language {
 				continue
 			}
-			if all, mode = all+1, r.Mode; r.Passed && r.Excluded == "" {
+			all, mode = all+1, r.Mode
+			if r.Passed && r.Excluded == "" {
 				passed++
 			}
 		}

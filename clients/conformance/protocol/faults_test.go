@@ -124,7 +124,8 @@ func (r *rig) inOrder(rule string, results []string) {
 	got := map[string]int{}
 	for _, line := range results {
 		key, n, _ := strings.Cut(line, "=")
-		if got[key]++; n != fmt.Sprint(got[key]) {
+		got[key]++
+		if n != fmt.Sprint(got[key]) {
 			r.fail(rule, "%q is result %d of its key", line, got[key])
 		}
 	}

@@ -84,7 +84,8 @@ func clearField(m protoreflect.Message, path []string) {
 
 // remember keeps a message up for golden.
 func (r *rig) remember(m *holdfastv1.OperatorMessage) {
-	if r.up = append(r.up, m); len(r.up) > 1000 {
+	r.up = append(r.up, m)
+	if len(r.up) > 1000 {
 		r.up = slices.Clone(r.up[500:])
 	}
 }

@@ -216,7 +216,8 @@ func (r *rig) get(m *holdfastv1.Get) {
 	if keys > int(r.limits.GetGetKeys()) {
 		r.fail("5.2", "a Get has %d keys, and get_keys is %d", keys, r.limits.GetGetKeys())
 	}
-	if r.gets = append(r.gets, m); len(r.gets) > 64 {
+	r.gets = append(r.gets, m)
+	if len(r.gets) > 64 {
 		r.fail("5.2", "%d Gets are open", len(r.gets))
 	}
 	if !r.holdGets {
@@ -283,7 +284,8 @@ func (r *rig) apply(op faketest.Op) {
 	if err != nil {
 		r.fail("5.6", "%v of %q: %v", op.Op, op.Key, err)
 	}
-	if delete(r.state, at); kept {
+	delete(r.state, at)
+	if kept {
 		r.state[at] = string(value)
 	}
 }
@@ -301,7 +303,8 @@ func (r *rig) tooLarge(f *holdfastv1.Flush) bool {
 		if op.Op == holdfastv1.FlushOp_FLUSH_OP_APPEND {
 			size[at] += len(r.state[at])
 		}
-		if size[at] += len(op.Value); size[at] > int(r.limits.GetValueBytes()) {
+		size[at] += len(op.Value)
+		if size[at] > int(r.limits.GetValueBytes()) {
 			return true
 		}
 	}

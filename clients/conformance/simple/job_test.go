@@ -140,7 +140,8 @@ func (r *rig) process(step int, c *simplev1.Call, rows []row, keyed bool) {
 	if do := r.meanwhile; do != nil && s.GetUid() == "counter" {
 		r.meanwhile = nil
 		stream := r.stream
-		if do(); r.stream != stream {
+		do()
+		if r.stream != stream {
 			return // the call went with its stream
 		}
 	}

@@ -104,7 +104,8 @@ func (r *rig) accept(n *node) {
 	r.await("a stream", func() bool { return len(n.streams) > 0 })
 	r.stream = <-n.streams
 	r.answers = map[uint64]*answer{}
-	if r.plan = r.stream.first.GetPlan(); r.plan == nil {
+	r.plan = r.stream.first.GetPlan()
+	if r.plan == nil {
 		r.fail("S1", "the first message is no Plan: %.300v", r.stream.first)
 	}
 	for i, s := range r.plan.GetSteps() {

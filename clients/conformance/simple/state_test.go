@@ -25,7 +25,8 @@ func (r *rig) change(f *simplev1.Function, c *simplev1.Changes, keys []string) {
 		if len(c.GetOperations()) > 0 {
 			op = c.GetOperations()[i]
 		}
-		if r.state[key] = r.changed(kind, op, r.state[key], mapKeys[i], values[i]); len(r.state[key]) == 0 {
+		r.state[key] = r.changed(kind, op, r.state[key], mapKeys[i], values[i])
+		if len(r.state[key]) == 0 {
 			delete(r.state, key)
 		}
 	}
@@ -95,7 +96,8 @@ func (r *rig) reply(read *simplev1.Read) {
 			}
 		}
 	}
-	if r.reads = append(r.reads, key); !r.ignoresReads {
+	r.reads = append(r.reads, key)
+	if !r.ignoresReads {
 		r.stream.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Found{Found: found}})
 	}
 }

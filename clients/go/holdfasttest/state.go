@@ -70,7 +70,8 @@ func (s *state) apply(f *holdfastv1.Flush, now int64) error {
 		if err != nil {
 			return fmt.Errorf("state %q: %w", s.descriptors[op.State].GetName(), err)
 		}
-		if delete(held, op.Key); kept {
+		delete(held, op.Key)
+		if kept {
 			held[op.Key] = value
 		}
 	}

@@ -37,7 +37,8 @@ func (b *broker) recreate(partitions int32) {
 func gapIn(t *testing.T, err error, want source.OffsetOutOfRangeError) {
 	t.Helper()
 	var got *source.OffsetOutOfRangeError
-	if want.Topic = testTopic; !errors.As(err, &got) || *got != want {
+	want.Topic = testTopic
+	if !errors.As(err, &got) || *got != want {
 		t.Errorf("got  %v\nwant %v", err, &want)
 	}
 }

@@ -126,7 +126,8 @@ func (d *decoder) bytes() []byte {
 	if n == 0 || d.bad {
 		return nil
 	}
-	if n--; n > uint64(len(d.b)) {
+	n--
+	if n > uint64(len(d.b)) {
 		d.bad = true
 		return nil
 	}

@@ -79,7 +79,8 @@ func TestDo_RidesThroughARestart(t *testing.T) {
 	defer s.Stop()
 	holdfastv1.RegisterJobServiceServer(s, empty{})
 	err := c.Do(t.Context(), func(ctx context.Context, conn grpc.ClientConnInterface) error {
-		if rounds++; rounds == 5 {
+		rounds++
+		if rounds == 5 {
 			l, err := net.Listen("tcp", address)
 			if err != nil {
 				return err

@@ -202,7 +202,8 @@ func TestReplay_CopiesTheOriginalOfADecodedRecord(t *testing.T) {
 	for _, x := range r.records("retries") {
 		copies = append(copies, fmt.Sprintf("%s %s", x.Value, x.Headers[0]))
 	}
-	if slices.Sort(copies); !slices.Equal(copies, []string{"first {schema 7}", "second {schema 7}"}) {
+	slices.Sort(copies)
+	if !slices.Equal(copies, []string{"first {schema 7}", "second {schema 7}"}) {
 		t.Errorf("the copies are %q", copies)
 	}
 }

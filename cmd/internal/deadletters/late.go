@@ -36,7 +36,8 @@ func dataTimes(d *holdfastv1.JobDescription, c *holdfastv1.Checkpoint) map[strin
 func (j *Job) late(l Letter, topic string) string {
 	reached, ownTime := map[string]bool{}, false
 	for _, o := range j.description.GetSpec().GetOperators() {
-		if reached[o.Uid] = reads(o, topic); reached[o.Uid] {
+		reached[o.Uid] = reads(o, topic)
+		if reached[o.Uid] {
 			ownTime = ownTime || o.GetWatermarks().GetOwnTimestamps() || o.Source.Properties[chain.EventTimeProperty] != ""
 		}
 		for _, in := range o.Inputs {

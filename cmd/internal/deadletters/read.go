@@ -70,7 +70,8 @@ func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool
 		if l.Header("job") != j.name() || j.Operator != "" && l.Header("operator") != j.Operator {
 			return nil
 		}
-		if l.Reason = unreplayable(l); l.Reason != "" {
+		l.Reason = unreplayable(l)
+		if l.Reason != "" {
 			return visit(l)
 		}
 		d, readAgain := l.digest(""), j.readAgain(l)
@@ -80,7 +81,8 @@ func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool
 		case readAgain && !j.IncludeObsolete:
 			l.Status, l.Reason = Obsolete, "the job has read the record again since it failed, after a fresh start, a restore or a seek"
 		default:
-			if l.Status, l.Reason = Ready, j.held(l, t); l.Reason != "" {
+			l.Status, l.Reason = Ready, j.held(l, t)
+			if l.Reason != "" {
 				l.Status = Held
 			}
 		}
@@ -99,7 +101,8 @@ func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool
 }
 
 func remember(set map[digest]bool, d digest) error {
-	if set[d] = true; len(set) > maxDigests {
+	set[d] = true
+	if len(set) > maxDigests {
 		return fmt.Errorf("there are more than %d letters or receipts; give the job a new dead-letter topic", maxDigests)
 	}
 	return nil

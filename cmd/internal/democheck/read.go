@@ -145,7 +145,8 @@ func readState(ctx context.Context, cfg Config, cluster *connect.Cluster) (map[s
 				return nil, fmt.Errorf("the value of %q: %w", e.GetKey(), err)
 			}
 		}
-		if request.PageToken = page.GetNextPageToken(); len(request.PageToken) == 0 {
+		request.PageToken = page.GetNextPageToken()
+		if len(request.PageToken) == 0 {
 			return counts, nil
 		}
 	}

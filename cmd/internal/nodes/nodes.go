@@ -203,7 +203,8 @@ func (c *Cluster) Stop(hard bool) ([]Node, error) {
 				stopped = append(stopped, *n)
 			}
 			wg.Go(bug.Guarded(func() {
-				if errs[i] = procs.End(n.Pid, n.DataDir(), hard, stopGrace); errs[i] == nil {
+				errs[i] = procs.End(n.Pid, n.DataDir(), hard, stopGrace)
+				if errs[i] == nil {
 					n.Pid = 0
 				}
 			}))

@@ -84,7 +84,8 @@ func mapCells(lines [][]string, f func(column int, cell string) string) [][]stri
 func without(lines [][]string, column int) [][]string {
 	out := make([][]string, len(lines))
 	for i, line := range lines {
-		if out[i] = line; column < len(line) {
+		out[i] = line
+		if column < len(line) {
 			out[i] = slices.Delete(slices.Clone(line), column, column+1)
 		}
 	}

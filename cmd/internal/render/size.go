@@ -72,7 +72,8 @@ func Head(text string, columns, rows int) (head string, left int) {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
 		takes := max(1, (visible(line)+columns-1)/columns)
-		if used += takes; used <= rows {
+		used += takes
+		if used <= rows {
 			b.WriteString(line)
 		} else {
 			left += takes

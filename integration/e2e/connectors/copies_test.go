@@ -164,7 +164,8 @@ func TestCopies_ARejectedRowIsReportedAtTheEnd(t *testing.T) {
 
 		cli := harness.NewCommandLine(r.t, slices.Concat(r.cluster.ClientEnv(), r.env(routes())))
 		_, stderr, status := cli.Run(append([]string{"run", "--log-dir", r.t.TempDir(), "--job", "supervised", "--", r.command.Path}, r.command.Args...)...)
-		if expect(stderr, "cannot write its output", "column name"); status != 5 {
+		expect(stderr, "cannot write its output", "column name")
+		if status != 5 {
 			r.t.Errorf("holdfast run ended with the status %d, want 5", status)
 		}
 	})

@@ -149,7 +149,8 @@ func (r *rig) check(rows []string) {
 		for target, found := range map[string][]string{"table": table, "files": rowstest.Arrow(r.t, r.lake)} {
 			got := r.count(found)
 			lost, doubled := harness.Deviation(got, want)
-			if r.t.Logf("%s: %d rows, %d lost, %d doubled", target, len(found), lost, doubled); lost+doubled > 0 {
+			r.t.Logf("%s: %d rows, %d lost, %d doubled", target, len(found), lost, doubled)
+			if lost+doubled > 0 {
 				r.t.Error(harness.Difference(got, want))
 			}
 		}

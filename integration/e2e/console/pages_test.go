@@ -68,7 +68,8 @@ func TestConsole_PagesWhileTheLeaderIsKilled(t *testing.T) {
 		return err == nil && id > newest+2
 	})
 	var same bool
-	if b.ask(&same, "evaluate", "window.sameDocument"); !same {
+	b.ask(&same, "evaluate", "window.sameDocument")
+	if !same {
 		t.Error("the page was loaded again")
 	}
 	b.inspect("history")
@@ -220,7 +221,8 @@ func TestConsole_PageOutlivesItsNode(t *testing.T) {
 	b.ask(&before, "evaluate", "getComputedStyle(document.body).backgroundColor")
 	b.do("clickOn", "#theme")
 	b.click("Jobs")
-	if b.ask(&after, "evaluate", "getComputedStyle(document.body).backgroundColor"); after == before {
+	b.ask(&after, "evaluate", "getComputedStyle(document.body).backgroundColor")
+	if after == before {
 		t.Errorf("the other theme has the same background on the next page: %s", after)
 	}
 }

@@ -120,7 +120,8 @@ func TestConsole_SignIn(t *testing.T) {
 	}
 	b.shows("role look")
 	b.click("Jobs")
-	if b.shows("words", "3 / 3"); strings.Contains(b.text("main"), "payments") {
+	b.shows("words", "3 / 3")
+	if strings.Contains(b.text("main"), "payments") {
 		t.Error("the overview lists a job that the viewer may not see")
 	}
 	issue(time.Now().Add(-time.Minute))

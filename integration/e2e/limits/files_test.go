@@ -43,7 +43,8 @@ func withinMemory(t *testing.T, orders iter.Seq[generator.Order], job func(rows 
 	var kib int
 	_, err := fmt.Sscan(machine.Field(fmt.Sprintf("/proc/%d/status", c.Pid(0)), "VmHWM"), &kib)
 	require.NoError(t, err)
-	if t.Logf("the node had at most %d MiB", kib>>10); kib<<10 > nodeMemory {
+	t.Logf("the node had at most %d MiB", kib>>10)
+	if kib<<10 > nodeMemory {
 		t.Errorf("expected at most %d MiB", nodeMemory>>20)
 	}
 	return c.FilesDir()
@@ -53,7 +54,8 @@ func TestLargeFiles_ReadTenGigabytes(t *testing.T) {
 	note := strings.Repeat("x", 950)
 	padded := func(yield func(generator.Order) bool) {
 		for o := range generator.Orders(largeRows) {
-			if o.Note = note; !yield(o) {
+			o.Note = note
+			if !yield(o) {
 				return
 			}
 		}

@@ -16,7 +16,8 @@ func pages[V any](t *testing.T, q holdfast.StateQuery[int64, V], token string, s
 	for range 1000 {
 		entries, next, err := q.Page(t.Context(), token, size)
 		require.NoError(t, err)
-		if all, token = append(all, entries...), next; next == "" {
+		all, token = append(all, entries...), next
+		if next == "" {
 			return all
 		}
 	}
@@ -35,7 +36,8 @@ func wantEachOnce[V any](t *testing.T, entries []holdfast.QueryEntry[int64, V], 
 	t.Helper()
 	keys := map[int64]bool{}
 	for _, e := range entries {
-		if keys[e.Key] = true; !e.Found || !reflect.DeepEqual(e.Value, want(e.Key)) {
+		keys[e.Key] = true
+		if !e.Found || !reflect.DeepEqual(e.Value, want(e.Key)) {
 			t.Fatalf("key %d: found %v, %.40v; want %.40v", e.Key, e.Found, e.Value, want(e.Key))
 		}
 	}
@@ -69,7 +71,8 @@ func (r rig) wantContent(job string, k *keeper) {
 	n := 0
 	for _, e := range pages(t, maps.StateQuery, "", 0) {
 		for _, x := range e.Value {
-			if n++; x.Value != item(x.Key) || e.Key != 0 && e.Key != x.Key {
+			n++
+			if x.Value != item(x.Key) || e.Key != 0 && e.Key != x.Key {
 				t.Fatalf("entry %d of key %d is wrong", x.Key, e.Key)
 			}
 		}

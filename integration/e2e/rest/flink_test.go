@@ -110,7 +110,8 @@ func TestFlink_ClassesReadTheAnswers(t *testing.T) {
 
 	job := "/jobs/" + id
 	var details struct{ Vertices []struct{ ID, Name string } }
-	if call(t, http.MethodGet, "http://"+address+job, nil, http.StatusOK, &details); len(details.Vertices) != 2 {
+	call(t, http.MethodGet, "http://"+address+job, nil, http.StatusOK, &details)
+	if len(details.Vertices) != 2 {
 		t.Fatalf("the vertices are %v", details.Vertices)
 	}
 	counter := details.Vertices[1].ID

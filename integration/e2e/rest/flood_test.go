@@ -207,7 +207,8 @@ func TestFlood_StrangersCostAtMost32MiB(t *testing.T) {
 			r, want := flood(n)
 			n.flood(name, r, want)
 			grown := stop().Anonymous - before.Anonymous
-			if t.Logf("the node has grown by %.1f MiB", float64(grown)/(1<<20)); grown > most {
+			t.Logf("the node has grown by %.1f MiB", float64(grown)/(1<<20))
+			if grown > most {
 				t.Errorf("want at most %d MiB", most>>20)
 			}
 		})
@@ -248,7 +249,8 @@ func TestFlood_ASmallNodeSurvivesKnownCallers(t *testing.T) {
 			n.flood("a plan of two million steps", n.call(simplev1.SimpleService_Run_FullMethodName, emptyOperators(2<<20-8)), tooMany, noRoom)
 			n.flood("savepoints", n.call(holdfastv1.StateService_WriteSnapshot_FullMethodName, field(3, bytes.Repeat(field(3, nil), 2<<20-4))), tooMany, "as its memory allows")
 			bystander.WaitAcked(5)
-			if bystander.Check(); bystander.Attempt(0) != attempt {
+			bystander.Check()
+			if bystander.Attempt(0) != attempt {
 				t.Error("the job beside the floods has restarted")
 			}
 			t.Logf("the node had at most %d MiB", stop().Data>>20)

@@ -47,7 +47,8 @@ func TestInit_ProgramsWorkAsLongAsTheyMay(t *testing.T) {
 		running.prints("(a,1)")
 		worker.says("cancel "+language, refused, "needs the role operate")
 		var list struct{ Jobs []struct{ Name string } }
-		if worker.json("list", &list); len(list.Jobs) != 1 || list.Jobs[0].Name != language {
+		worker.json("list", &list)
+		if len(list.Jobs) != 1 || list.Jobs[0].Name != language {
 			t.Errorf("%s sees %v", language, list)
 		}
 		admin.must("rules revoke" + grant)

@@ -53,7 +53,8 @@ func kills(t *testing.T, fromFiles bool) {
 	program := start(1)
 	for i, parallelism := range []int{1, 0, 3, 0, 2, 0, 2} { // 0 stands for a node
 		awaitRows(len(got) + 1000)
-		if t.Logf("kill %d comes after %d rows", i+1, len(got)); parallelism == 0 {
+		t.Logf("kill %d comes after %d rows", i+1, len(got))
+		if parallelism == 0 {
 			c.Kill(i / 2)
 			c.Start(i / 2)
 			continue

@@ -61,7 +61,8 @@ func main() {
 	}
 	pace := time.Tick(5 * time.Millisecond)
 	holdfast.FlatMapWithState(holdfast.KeyBy(rows, func(r row) string { return r.ID }), "count", func(r row, n *int64, _ holdfast.Collector[string]) error {
-		if *n++; strings.HasSuffix(r.ID, "0") {
+		*n++
+		if strings.HasSuffix(r.ID, "0") {
 			<-pace
 		}
 		return nil

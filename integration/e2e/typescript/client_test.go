@@ -118,7 +118,8 @@ func (o *orders) await(topic string, partitions int32, show func(*kgo.Record) st
 	reader := o.k.Read(topic, partitions, true)
 	harness.Until(o.t, "the records of "+topic, func() error {
 		reader.ToEnd(func(r *kgo.Record) { got = append(got, show(r)) })
-		if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		slices.Sort(got)
+		if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 			return fmt.Errorf("it has %q, want %q", got, want)
 		}
 		return nil

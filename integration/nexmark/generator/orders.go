@@ -85,7 +85,8 @@ func (o Order) Avro() []byte {
 	long(o.Quantity)
 	text(string([]byte{byte(o.Cents >> 16), byte(o.Cents >> 8), byte(o.Cents)}))
 	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(float64(o.Percent)/100))
-	if b = append(b, 0); o.Paid {
+	b = append(b, 0)
+	if o.Paid {
 		b[len(b)-1] = 1
 	}
 	text(o.Note)

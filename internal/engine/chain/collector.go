@@ -40,7 +40,8 @@ func (c *Collector[T]) Collect(v T) {
 	if c.Err != nil {
 		return
 	}
-	if c.Err = c.Emit(v); c.Err == nil {
+	c.Err = c.Emit(v)
+	if c.Err == nil {
 		c.Here.Enter()
 	}
 }

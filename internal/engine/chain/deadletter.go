@@ -32,11 +32,13 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 			if err != nil {
 				return nil, err
 			}
-			if opened[d] = out; isConnectorSink(d.Sink.Connector) {
+			opened[d] = out
+			if isConnectorSink(d.Sink.Connector) {
 				opened[d] = rowLetters{out}
 			}
 		}
-		if l[route] = opened[d]; !l.has(route.owner) {
+		l[route] = opened[d]
+		if !l.has(route.owner) {
 			l[letterRoute{owner: route.owner}] = opened[d]
 		}
 	}

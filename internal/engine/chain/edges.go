@@ -120,7 +120,8 @@ func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 			if err != nil {
 				return nil, err
 			}
-			if o = (&opened{call: call}); head {
+			o = (&opened{call: call})
+			if head {
 				o.collect = call
 			}
 			b.Shared[key] = o
@@ -172,7 +173,8 @@ func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 	if o.Node.dropsStamps(o.side) {
 		all = unstamping(b.Task, all)
 	}
-	if all = CountOutput(b.Task, o.Node, chained, direct || b.Task.Scheduler != nil, all); o.assigner == nil {
+	all = CountOutput(b.Task, o.Node, chained, direct || b.Task.Scheduler != nil, all)
+	if o.assigner == nil {
 		return all, nil
 	}
 	if direct {

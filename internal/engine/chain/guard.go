@@ -86,7 +86,8 @@ func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, err
 		if i > 0 && (g.task.Runtime.Attention() || row > g.policies.settings.TolerableInARow) {
 			return i, nil
 		}
-		if g.task.Record, row = i, row+1; g.failed[i] != nil {
+		g.task.Record, row = i, row+1
+		if g.failed[i] != nil {
 			continue
 		}
 		failed, err := g.Retrying(func() (*slot.RecordError, error) { return g.call(i, func() error { return take(run.Record(i)) }) }, func() {
@@ -213,7 +214,8 @@ func (g *Guard) Begin() {
 func (g *Guard) Unit(once Try, again func()) (*slot.RecordError, error) {
 	m := g.Mark()
 	failed, err := g.Retrying(once, func() {
-		if g.UndoTo(m); again != nil {
+		g.UndoTo(m)
+		if again != nil {
 			again()
 		}
 	})

@@ -164,7 +164,8 @@ func (k *keyedStage[IN]) process(n, to int) (int, error) {
 			k.next++
 			if i%warmValues == 0 {
 				next := k.entries[i*width : min((i+warmValues)*width, len(k.entries))]
-				if k.warmed += workingcopy.Warm(next); timed { // a key with several open windows has a longer value
+				k.warmed += workingcopy.Warm(next)
+				if timed { // a key with several open windows has a longer value
 					k.warmed += workingcopy.WarmValues(next)
 				}
 			}

@@ -105,7 +105,8 @@ func (t *Timing) maySetAtEnd() bool {
 	if t.setAtEnd == nil {
 		t.setAtEnd = map[string]int{}
 	}
-	if t.setAtEnd[string(t.Op.Key)]++; t.setAtEnd[string(t.Op.Key)] <= mostTimersAtEnd {
+	t.setAtEnd[string(t.Op.Key)]++
+	if t.setAtEnd[string(t.Op.Key)] <= mostTimersAtEnd {
 		return true
 	}
 	t.Op.Runtime.Notice(t.Op.UID, "timers-at-end", fmt.Sprintf("the input has ended, and the timers of the key %s have set %d new ones since. Further timers are ignored, so that the job can end. "+

@@ -172,7 +172,8 @@ func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.Operator
 	}
 	for i, o := range c.operators {
 		if t := all[i]; o.node.Sink != nil && !o.node.takesLetters() {
-			if t.RecordsOut = t.GetRecordsIn(); i == 0 { // further down, the undo has taken failed records out
+			t.RecordsOut = t.GetRecordsIn()
+			if i == 0 { // further down, the undo has taken failed records out
 				t.RecordsOut -= t.GetSkipped() + t.GetDeadLettered()
 			}
 		}

@@ -42,7 +42,8 @@ func (w Watermarks) proto() *holdfastv1.WatermarkStrategy {
 		MaxOutOfOrdernessMs: uint64(w.OutOfOrderness.Milliseconds()), IdleMs: uint64(w.Idle.Milliseconds()),
 		AlignmentGroup: w.Group, MaxDriftMs: uint64(w.Drift.Milliseconds()),
 	}
-	if p.NeverQuiet = w.Quiet == Never; !p.NeverQuiet {
+	p.NeverQuiet = w.Quiet == Never
+	if !p.NeverQuiet {
 		p.QuietMs = uint64(w.Quiet.Milliseconds())
 	}
 	return p

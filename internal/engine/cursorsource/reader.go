@@ -68,7 +68,8 @@ func (r *reader) AddSplits(_ context.Context, splits []source.Split) error {
 	defer r.mu.Unlock()
 	for _, s := range splits {
 		p, end := r.restored[s.Topic], int64(-1)
-		if p.name = s.Topic; p.ended {
+		p.name = s.Topic
+		if p.ended {
 			end = s.StartOffset
 		}
 		r.splits, r.state, r.ends = append(r.splits, split{place: p, records: s.StartOffset}), append(r.state, p.encode()), append(r.ends, end)
@@ -85,7 +86,8 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 		if s.ended {
 			continue
 		}
-		if wait, open = min(wait, time.Until(s.due)), true; wait <= 0 {
+		wait, open = min(wait, time.Until(s.due)), true
+		if wait <= 0 {
 			return r.read(ctx, r.last, b, limit)
 		}
 	}
@@ -126,7 +128,8 @@ func (r *reader) read(ctx context.Context, i int, b *source.Batch, limit int) er
 	r.state[i] = s.encode()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.ends[i] = -1; empty || s.ended {
+	r.ends[i] = -1
+	if empty || s.ended {
 		r.ends[i] = s.records
 	}
 	return nil

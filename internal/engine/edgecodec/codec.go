@@ -158,7 +158,8 @@ func (w *writer) bytes(v []byte) {
 
 // enter is false where the value is too deep.
 func (w *writer) enter() bool {
-	if w.depth++; w.depth > maxDepth && w.err == nil {
+	w.depth++
+	if w.depth > maxDepth && w.err == nil {
 		w.err = fmt.Errorf("the value has more than %d levels of nested pointers, slices and maps; perhaps it refers to itself", maxDepth)
 	}
 	return w.err == nil
@@ -243,7 +244,8 @@ func (r *reader) length(elements bool) (n int, null bool) {
 	if v == 0 {
 		return 0, true
 	}
-	if v--; elements && v > uint64(len(r.b)) || v > math.MaxInt32 {
+	v--
+	if elements && v > uint64(len(r.b)) || v > math.MaxInt32 {
 		r.fail(errDamaged)
 		return 0, true
 	}

@@ -118,7 +118,8 @@ func frameOf(m *holdfastv1.OperatorMessage) (token, seq uint64) {
 func (c *Cluster) rules(id uint32) statevalue.State {
 	for _, op := range c.spec.GetOperators() {
 		for _, d := range op.GetStates() {
-			if id--; id == 0 {
+			id--
+			if id == 0 {
 				return Rules(d)
 			}
 		}
@@ -164,7 +165,8 @@ func (c *Cluster) applyFrame(l *link, m *holdfastv1.OperatorMessage) {
 		if err != nil {
 			c.t.Errorf("state %d, key %q: %v: %v", op.State, op.Key, op.Op, err)
 		}
-		if delete(c.state, k); kept {
+		delete(c.state, k)
+		if kept {
 			c.state[k] = string(value)
 		}
 	}

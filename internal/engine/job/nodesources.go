@@ -76,7 +76,8 @@ func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSp
 	refused := make(chan error, 1)
 	go func() {
 		err := slot.RunSources(ctx, slot.Config{Dial: e.dial, Addresses: r.addresses, ProcessID: e.ProcessID, Logger: e.Log}, plan, assigners.answer)
-		if refused <- err; err != nil {
+		refused <- err
+		if err != nil {
 			cancel()
 		}
 	}()

@@ -49,7 +49,8 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 	slots := cmp.Or(e.Slots, streams, e.Parallelism)
 	if h := e.onNode; h != nil {
 		cfg.Memory, cfg.Embedder = h.Memory, h.Embedder
-		if cfg.ClientName, cfg.Version = h.ClientName, h.ClientVersion; slots < 1 || slots > maxSlots {
+		cfg.ClientName, cfg.Version = h.ClientName, h.ClientVersion
+		if slots < 1 || slots > maxSlots {
 			return &programError{fmt.Errorf("a process in the simple mode can run 1 to %d subtasks, but this one would run %d; set HOLDFAST_TASK_SLOTS and start several processes", maxSlots, slots)}
 		}
 	}

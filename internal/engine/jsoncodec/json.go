@@ -48,7 +48,8 @@ func Append[T any](dst []byte, v T) ([]byte, error) {
 		err := e.stream.Encode(&e.value)
 		out := e.out
 		*e = encoder[T]{stream: e.stream}
-		if t.encoders.Put(e); err == nil {
+		t.encoders.Put(e)
+		if err == nil {
 			return out, nil
 		}
 	}

@@ -47,7 +47,8 @@ func (a *Attempt) StartSampling(uids []string, current func() string) {
 	a.mu.Unlock()
 	sampler.Lock()
 	defer sampler.Unlock()
-	if sampler.attempts[a] = current; !sampler.running {
+	sampler.attempts[a] = current
+	if !sampler.running {
 		sampler.running = true
 		go sample()
 	}

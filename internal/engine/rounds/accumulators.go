@@ -240,7 +240,8 @@ func (w *windowAccumulators) Result(parts []window.Part, inputs []provisional.In
 
 func (w *windowAccumulators) eachWaiting(k *openKey, visit func(*newValue)) {
 	for i := k.first; i >= 0; i = w.waiting[i].next {
-		if visit(&w.waiting[i]); i == k.last {
+		visit(&w.waiting[i])
+		if i == k.last {
 			break
 		}
 	}
@@ -254,7 +255,8 @@ func (w *windowAccumulators) Drop(from, to int64) error {
 	}
 	n, _ := s.find(to)
 	stores := s.storesValues
-	if s.windows = slices.Delete(s.windows, 0, n); k == nil {
+	s.windows = slices.Delete(s.windows, 0, n)
+	if k == nil {
 		s.storesValues = stores && len(s.windows) > 0 // without the state, it follows from the open windows
 		w.write(s)
 	} else {
@@ -270,7 +272,8 @@ func (w *windowAccumulators) Drop(from, to int64) error {
 func (w *windowAccumulators) dropWaiting(k *openKey, to int64) {
 	for k.dropped = to; k.first >= 0 && w.waiting[k.first].place < to; {
 		v := &w.waiting[k.first]
-		if v.dropped, k.first = true, v.next; v.next == 0 { // the key has no open window left, and numbers its values from 0 again
+		v.dropped, k.first = true, v.next
+		if v.next == 0 { // the key has no open window left, and numbers its values from 0 again
 			k.first, k.dropped, k.storesValues = -1, math.MinInt64, false
 		}
 	}

@@ -15,7 +15,8 @@ import (
 func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
 	n := g.graph.AddSource(uid, src)
 	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {
-		if take = passOn(b, b.Place(uid), reader()); assigner != nil {
+		take = passOn(b, b.Place(uid), reader())
+		if assigner != nil {
 			take, err = assigning(b.Context(n, false), assigner, reader(), take)
 		}
 		return chain.CountOutput(b.Task, n, nil, true, take), err

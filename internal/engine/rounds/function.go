@@ -79,7 +79,8 @@ func (in *input) copyOfFirst(n int) input {
 
 // declare adds the states of a function to its operator. contents has what the operator states begin with.
 func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][]byte, err error) {
-	if op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers; fn.Timers && !op.Keyed {
+	op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers
+	if fn.Timers && !op.Keyed {
 		return nil, nil, chain.ErrNoTimerKey
 	}
 	for _, d := range fn.States {
@@ -192,7 +193,8 @@ func (c *remoteFunction) callTimers(timers []workingcopy.Timer, domain slot.Doma
 			f := chain.FiringOf(timers[i], domain)
 			in.add(Row{Key: []byte(f.Key), Value: []byte(f.Timer.Name)}, i, f.Timer.Timestamp, nil)
 		}
-		if c.batch.Kind, c.batch.Argument, c.batch.Keyed = EventTimers, 0, true; domain == slot.ProcessingTime {
+		c.batch.Kind, c.batch.Argument, c.batch.Keyed = EventTimers, 0, true
+		if domain == slot.ProcessingTime {
 			c.batch.Kind = ProcessingTimers
 		}
 		return to, c.callAll(in)
@@ -300,7 +302,8 @@ func (c *remoteFunction) readStates() error {
 		for j := range c.states {
 			before := len(b.States[j].Data)
 			err := c.addState(StateOfKey{j, i})
-			if c.stateSize += len(b.States[j].Data) - before; c.stateSize > MaxCallBytes {
+			c.stateSize += len(b.States[j].Data) - before
+			if c.stateSize > MaxCallBytes {
 				err = cmp.Or(err, errCallTooLarge)
 			}
 			if err != nil {
@@ -370,7 +373,8 @@ func (c *remoteFunction) Add(state, key int, element []byte) error {
 
 // Put implements Effects.
 func (c *remoteFunction) Put(state, key int, mapKey, value []byte) error {
-	if c.keys.use(key); value == nil {
+	c.keys.use(key)
+	if value == nil {
 		return c.changed(key, c.states[state].Map.Remove(mapKey))
 	}
 	return c.changed(key, c.states[state].Map.Put(mapKey, value))
@@ -407,16 +411,19 @@ func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error
 // sink makes what takes the rows of a function with effects outside. They are held back as the lines of Print are.
 func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
 	out := &slot.Output{W: c}
-	if b.Task.Sinks = append(b.Task.Sinks, out); b.Runtime.Checkpoints() {
+	b.Task.Sinks = append(b.Task.Sinks, out)
+	if b.Runtime.Checkpoints() {
 		c.task.sinks = append(c.task.sinks, out)
 	}
 	var row []byte
 	return c.task.bounded(func(r Row) (err error) {
-		if c.here.Enter(); rowBytes(&r) > MaxCallBytes {
+		c.here.Enter()
+		if rowBytes(&r) > MaxCallBytes {
 			return errCallTooLarge
 		}
 		row, err = Rows{}.Serialize(binary.LittleEndian.AppendUint64(row[:0], uint64(b.Task.Timestamp())), r)
-		if out.Buf = statevalue.AppendElement(out.Buf, row); len(row) > queueBytes {
+		out.Buf = statevalue.AppendElement(out.Buf, row)
+		if len(row) > queueBytes {
 			row, out.Large = nil, true
 		}
 		return err
@@ -433,7 +440,8 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 			if err != nil {
 				return 0, err
 			}
-			if size += len(e.Value); size > queueBytes && len(b.Rows) > 0 {
+			size += len(e.Value)
+			if size > queueBytes && len(b.Rows) > 0 {
 				break
 			}
 			r, err := Rows{}.Deserialize(e.Value[window.NumberBytes:])
@@ -446,7 +454,8 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 			b.Watermark, b.ProcessingTime = t.Watermark, c.op.Runtime.ProcessingTime()
 		}
 		err := c.writeBatch()
-		if clear(b.Rows); err != nil {
+		clear(b.Rows)
+		if err != nil {
 			return 0, fmt.Errorf("sink %q: %w", c.op.UID, err)
 		}
 	}

@@ -173,7 +173,8 @@ func portableRows(typ string) *chain.PortableCodec[Row] {
 // Elsewhere adds an operator that another program runs.
 func (g *Graph) Elsewhere(step Step, in chain.Input[Row], types *holdfastv1.Elsewhere, states []*holdfastv1.StateDescriptor, timers bool) *chain.Stream[Row] {
 	out := chain.Elsewhere(in, step.UID, portableRows(types.GetInputType()), portableRows(types.GetOutputType()))
-	if out.Node.States, out.Node.Timed = states, timers; timers {
+	out.Node.States, out.Node.Timed = states, timers
+	if timers {
 		out.Node.States = slices.Concat(states, chain.UserTimerStates())
 	}
 	return g.settle(step, out)

@@ -100,7 +100,8 @@ func fits(s *state.Raw, most int) bool {
 		return false
 	}
 	for key, value := range entries {
-		if most -= len(key) + len(value) + 2*lengthBytes; most < 0 {
+		most -= len(key) + len(value) + 2*lengthBytes
+		if most < 0 {
 			return false
 		}
 	}

@@ -81,7 +81,8 @@ func (Rows) Deserialize(b []byte) (r Row, err error) {
 		d.b = d.b[1:]
 		m.Headers, m.Topic, m.Right = d.cell(), d.cell(), d.cell()
 		m.Partition, m.Offset, m.Timestamp, m.Start, m.End = int32(d.number()), d.number(), d.number(), d.number(), d.number()
-		if r.More = m; len(d.b) > 0 {
+		r.More = m
+		if len(d.b) > 0 {
 			m.Accumulator = d.cell()
 		}
 	}
@@ -110,7 +111,8 @@ func (d *cells) cell() []byte {
 		d.b, d.bad = nil, true
 		return nil
 	}
-	if d.b = d.b[n:]; size == 0 {
+	d.b = d.b[n:]
+	if size == 0 {
 		return nil
 	}
 	cell := d.b[: size-1 : size-1]

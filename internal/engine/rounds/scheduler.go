@@ -35,7 +35,8 @@ func (t *task) UnkeyedInput(call any) any { return t.bounded(call.(func(Row) err
 // bounded counts the bytes that a sink or an edge takes in a round, and fails when they exceed the limit.
 func (t *task) bounded(take func(Row) error) func(Row) error {
 	return func(r Row) error {
-		if t.bytes += rowBytes(&r) + rowOverhead; t.bytes > roundBytes {
+		t.bytes += rowBytes(&r) + rowOverhead
+		if t.bytes > roundBytes {
 			return errRoundTooLarge
 		}
 		return take(r)
@@ -84,7 +85,8 @@ func (t *task) KeyedInput(b *chain.Builder, op *chain.Operator, call any) any {
 func (t *task) AddTimers(of *chain.Timing) {
 	of.FireSome = func(timers []workingcopy.Timer, domain slot.Domain) error { return t.fireBuiltIn(of, timers, domain) }
 	of.Independent = of.Op.Node.Definition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
-	if t.hasUnits = true; of.Op.Node.Definition().GetWindows() != nil {
+	t.hasUnits = true
+	if of.Op.Node.Definition().GetWindows() != nil {
 		t.windows[of.Op.Node] = of
 	}
 }

@@ -54,7 +54,8 @@ func (s *storedAccumulators) decode(b []byte) error {
 }
 
 func (s *storedAccumulators) encode(dst []byte) []byte {
-	if dst = append(dst, 0); s.storesValues {
+	dst = append(dst, 0)
+	if s.storesValues {
 		dst[len(dst)-1] = 1
 	}
 	for _, a := range s.windows {
@@ -75,7 +76,8 @@ func (s *storedAccumulators) accept(made [][]byte) {
 	for _, value := range made {
 		s.storesValues, size = s.storesValues || value == nil, size+len(value)
 	}
-	if s.storesValues = s.storesValues || size > keyAccumulatorBytes; s.storesValues {
+	s.storesValues = s.storesValues || size > keyAccumulatorBytes
+	if s.storesValues {
 		s.windows = slices.DeleteFunc(s.windows, func(a windowAccumulator) bool { return a.value == nil })
 		return
 	}

@@ -163,7 +163,8 @@ func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to i
 	t.isolated = true
 	defer func() { t.isolated = false }()
 	_, err := g.Unit(func() (failed *slot.RecordError, err error) {
-		if failed, suspected = suspected, nil; failed != nil {
+		failed, suspected = suspected, nil
+		if failed != nil {
 			return failed, nil
 		}
 		_, err = t.work(n, n+1, begin)

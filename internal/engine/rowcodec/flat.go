@@ -120,7 +120,8 @@ func (s flatStruct) decode(row []byte, to unsafe.Pointer) bool {
 		case flatFloat:
 			*(*float64)(at), n = plainFloat(row)
 		}
-		if row = row[n:]; n == 0 {
+		row = row[n:]
+		if n == 0 {
 			return false
 		}
 	}

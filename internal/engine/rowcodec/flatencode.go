@@ -54,7 +54,8 @@ var escapedASCII = [256]bool{'"': true, '\\': true, '<': true, '>': true, '&': t
 func needsNoEscape(text string) bool {
 	var all byte
 	for _, c := range []byte(text) {
-		if all |= c; c < ' ' || escapedASCII[c] {
+		all |= c
+		if c < ' ' || escapedASCII[c] {
 			return false
 		}
 	}

@@ -82,7 +82,8 @@ func decodeSQLNull(raw []byte, v reflect.Value, asJSON error) error {
 	if json.Unmarshal(raw, &members) == nil && len(members) == 2 && members["Valid"] != nil && members[v.Type().Field(0).Name] != nil {
 		return asJSON
 	}
-	if v.SetZero(); string(raw) == "null" {
+	v.SetZero()
+	if string(raw) == "null" {
 		return nil
 	}
 	v.Field(1).SetBool(true)

@@ -185,7 +185,8 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	a.userCode = false
 	a.direct.task = a.task
 	a.restored = nil // the task has it
-	if a.noteCancellation(); a.stopped != nil {
+	a.noteCancellation()
+	if a.stopped != nil {
 		return a.stopped
 	}
 	if err != nil {

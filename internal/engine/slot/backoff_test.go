@@ -20,10 +20,12 @@ func TestRule3_5_FlushAckEndsARowOfFailures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if ack(6); s.failures != 9 {
+	ack(6)
+	if s.failures != 9 {
 		t.Error("an acknowledgement of another token counts")
 	}
-	if ack(7); s.failures != 0 {
+	ack(7)
+	if s.failures != 0 {
 		t.Errorf("%d failures after an acknowledgement", s.failures)
 	}
 }

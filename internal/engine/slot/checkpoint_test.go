@@ -78,7 +78,8 @@ func TestRule4_8_LeaderEpochOfWhatIsPassedOver(t *testing.T) {
 	s.BarrierPassed()
 	s.Flush()
 	p := s.Ready().GetPositions()
-	if wantPositions(t, p, 102); p[0].GetLeaderEpoch() != 4 {
+	wantPositions(t, p, 102)
+	if p[0].GetLeaderEpoch() != 4 {
 		t.Errorf("offset 102 is of leader epoch %d, want 4", p[0].GetLeaderEpoch())
 	}
 }

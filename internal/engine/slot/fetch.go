@@ -137,7 +137,8 @@ func (rt *Runtime) Pause(d time.Duration) error {
 func (a *attempt) endWaitInRecord(err error) error {
 	if err != nil {
 		// Half a record must not be flushed, whatever ended it.
-		if a.stopped = err; errors.Is(err, errDrain) {
+		a.stopped = err
+		if errors.Is(err, errDrain) {
 			a.stopped = a.end()
 		}
 	}

@@ -81,7 +81,8 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 		}
 		m := next.GetInput()
 		b.Batch.Reset()
-		if b.watermark = next.GetWatermark(); b.watermark != nil {
+		b.watermark = next.GetWatermark()
+		if b.watermark != nil {
 			if !p.deliver(ctx, b) {
 				return
 			}

@@ -29,7 +29,8 @@ func (m *memoryShare) evict() {
 		cfg := m.cfg
 		room := int(m.account.Room(int64(cfg.WorkingCopyBytes)))
 		m.store.SetMaxBytes(room)
-		if m.flusher.mostBytes = cfg.DirtyBytes; room < cfg.WorkingCopyBytes { // what is not flushed cannot be evicted
+		m.flusher.mostBytes = cfg.DirtyBytes
+		if room < cfg.WorkingCopyBytes { // what is not flushed cannot be evicted
 			m.flusher.mostBytes = min(cfg.DirtyBytes, max(room/2, leastDirtyBytes))
 		}
 	}

@@ -52,7 +52,8 @@ func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan, answer fun
 			logged = time.Now()
 			cfg.Logger.Warn("no stream for the sources on the nodes, trying again", "address", address, "error", err)
 		}
-		if failures++; time.Since(began) > maxBackoff {
+		failures++
+		if time.Since(began) > maxBackoff {
 			failures = 1
 		}
 		if n := cfg.Addresses.Len(); failures%n == 0 {

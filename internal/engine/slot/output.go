@@ -24,7 +24,8 @@ type Output struct {
 
 // Empty empties the buffer after its bytes were written.
 func (o *Output) Empty() {
-	if o.Buf = o.Buf[:0]; o.Large {
+	o.Buf = o.Buf[:0]
+	if o.Large {
 		o.Buf, o.Large = nil, false
 	}
 }

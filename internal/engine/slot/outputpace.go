@@ -34,7 +34,8 @@ func (p *pace) answered(through, sent uint64) {
 	}
 	took := time.Since(p.sentAt[through%uint64(len(p.sentAt))])
 	p.way = min(cmp.Or(p.way, late), max(took, 1))
-	switch took -= p.way; {
+	took -= p.way
+	switch {
 	case took > late && p.room > leastBatch:
 		p.room /= 2
 	case took < soon && p.room < edgeBytes && p.full >= p.since:

@@ -17,10 +17,12 @@ func TestPace_TheWayToTheNodeIsNoSlowFunction(t *testing.T) {
 				p.answered(seq, seq)
 			}
 		}
-		if answersAfter(300 * time.Millisecond); p.room != edgeBytes {
+		answersAfter(300 * time.Millisecond)
+		if p.room != edgeBytes {
 			t.Errorf("at a distant node a batch has %d bytes, want %d", p.room, edgeBytes)
 		}
-		if answersAfter(time.Second); p.room != leastBatch {
+		answersAfter(time.Second)
+		if p.room != leastBatch {
 			t.Errorf("before a slow function a batch has %d bytes, want %d", p.room, leastBatch)
 		}
 	})

@@ -50,7 +50,8 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 	}
 	r := rt.a.records.Record(i)
 	e.Record, e.Origin = r, rt.a.records.Origin(i)
-	if e.onEdge = len(rt.a.edges) > 0; rt.a.original != nil {
+	e.onEdge = len(rt.a.edges) > 0
+	if rt.a.original != nil {
 		e.Record = rt.a.original(r)
 		return e
 	}

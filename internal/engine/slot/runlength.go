@@ -57,7 +57,8 @@ func (r *runLength) next() int {
 
 // fetched notes whether the last run had to ask the host for keys.
 func (r *runLength) fetched(asked bool) {
-	if r.records = min(2*r.records, longRun); !asked {
+	r.records = min(2*r.records, longRun)
+	if !asked {
 		r.records = shortRun
 	}
 }

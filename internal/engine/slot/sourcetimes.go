@@ -83,7 +83,8 @@ func (s *sourceTimes) follow(split int) {
 // listed takes the state of the source's listing after a batch. The end of a listing is reported at once, because the next one may follow.
 func (s *sourceTimes) listed(l source.Listing) {
 	ended := l.Read && !s.listing.Read
-	if s.listing = l; ended {
+	s.listing = l
+	if ended {
 		s.tell(true)
 	}
 }

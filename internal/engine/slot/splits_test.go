@@ -34,7 +34,8 @@ func TestRule4_8_PositionsSayWhatTheyAreOf(t *testing.T) {
 	s.BarrierPassed()
 	s.Flush()
 	p := s.Ready().GetPositions()
-	if wantPositions(t, p, 101, 5); string(p[0].TopicId) != string(id) || p[0].ClusterId != "one" || p[1].TopicId != nil || p[1].ClusterId != "" {
+	wantPositions(t, p, 101, 5)
+	if string(p[0].TopicId) != string(id) || p[0].ClusterId != "one" || p[1].TopicId != nil || p[1].ClusterId != "" {
 		t.Fatalf("positions %v: each topic is to be named once", p)
 	}
 }
@@ -66,10 +67,12 @@ func TestRule4_8_AcceptedGap(t *testing.T) {
 func TestRule4_8_AbortedWhileACutWaits(t *testing.T) {
 	var bs barriers
 	bs.enter(&barrier{Barrier: &holdfastv1.Barrier{CheckpointId: 3}}, awaitsCut)
-	if bs.abort(2); bs.at(awaitsCut) == nil {
+	bs.abort(2)
+	if bs.at(awaitsCut) == nil {
 		t.Error("checkpoint 3 is not aborted")
 	}
-	if bs.abort(3); bs.at(awaitsCut) != nil {
+	bs.abort(3)
+	if bs.at(awaitsCut) != nil {
 		t.Error("checkpoint 3 is aborted")
 	}
 }

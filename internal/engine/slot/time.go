@@ -81,7 +81,8 @@ func (t *timing) pass(ctx context.Context) error {
 	if t.alarmAt < math.MaxInt64 && t.alarmAt <= t.a.store.Now() {
 		t.rang.Store(true)
 	}
-	if t.revising = t.revisionsPending; !t.due() {
+	t.revising = t.revisionsPending
+	if !t.due() {
 		return nil
 	}
 	t.a.slowTimer.Reset(slowBatch)

@@ -57,7 +57,8 @@ func (t *timing) passProcessingTime(ctx context.Context, inRun bool) error {
 		}
 		next = min(next, timers.Next())
 	}
-	if t.alarmAt = next; next < math.MaxInt64 {
+	t.alarmAt = next
+	if next < math.MaxInt64 {
 		t.setAlarm(next)
 	}
 	return nil
@@ -79,7 +80,8 @@ func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) 
 			}
 			continue
 		}
-		if t.upcoming = timers.Upcoming(t.upcoming[:0], longRun); len(t.upcoming) > 0 {
+		t.upcoming = timers.Upcoming(t.upcoming[:0], longRun)
+		if len(t.upcoming) > 0 {
 			if err := t.lookUpTimers(ctx, o, inRun); err != nil {
 				return err
 			}
@@ -123,7 +125,8 @@ func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bo
 			break
 		}
 		o.noteFired(timer, domain)
-		if t.upcoming = append(t.upcoming, timer); !o.Independent {
+		t.upcoming = append(t.upcoming, timer)
+		if !o.Independent {
 			keys[timer.Key()] = struct{}{}
 		}
 	}

@@ -81,7 +81,8 @@ func unsharer(t reflect.Type) func(reflect.Value) {
 	}
 	copyOf := func(v reflect.Value) reflect.Value {
 		p := reflect.New(t.Elem())
-		if p.Elem().Set(v); inner != nil {
+		p.Elem().Set(v)
+		if inner != nil {
 			inner(p.Elem())
 		}
 		return p

@@ -90,7 +90,8 @@ func TestAligned_SlicesCoverTime(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := spec{Zone: rapid.SampledFrom(zones).Draw(r, "zone"), SizeMs: rapid.SampledFrom(steps).Draw(r, "step").Milliseconds()}
 		s.OffsetMs = rapid.Int64Range(1-s.SizeMs, s.SizeMs-1).Draw(r, "offset") / 60_000 * 60_000
-		if s.Calendar = rapid.SampledFrom([]string{"", "", "", "week", "month", "quarter", "year"}).Draw(r, "calendar"); s.Calendar != "" {
+		s.Calendar = rapid.SampledFrom([]string{"", "", "", "week", "month", "quarter", "year"}).Draw(r, "calendar")
+		if s.Calendar != "" {
 			s.OffsetMs = max(s.OffsetMs, 0) % (28 * day)
 		}
 		at := rapid.Int64Range(-day*3650, day*365*60).Draw(r, "time")

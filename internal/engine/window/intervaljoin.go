@@ -58,7 +58,8 @@ func (j *intervalJoin[K, L, R, OUT]) Definition() *holdfastv1.OperatorDefinition
 func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	j.op, j.time, j.step = op, op.Timers(), max((j.upper-j.lower)/givenUpIn, 1)
 	j.op.BuiltIn, j.leftSpan, j.rightSpan = true, j.upper, -j.lower
-	if j.strict = j.op.Runtime != nil && j.op.Runtime.StrictTime(); j.strict { // as Flink's
+	j.strict = j.op.Runtime != nil && j.op.Runtime.StrictTime()
+	if j.strict { // as Flink's
 		j.step, j.leftSpan, j.rightSpan = 1, max(j.leftSpan, 0), max(j.rightSpan, 0)
 	}
 	if j.join.LeftOuter {

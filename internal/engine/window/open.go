@@ -77,7 +77,8 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 		lateness: plan.Lateness.Milliseconds(), every: plan.Early.Milliseconds(),
 	}
 	o.early, o.revises, o.closedThrough = o.time.Named(earlyTimers), !o.processing, math.MinInt64
-	if o.Op.BuiltIn = true; o.Op.Runtime != nil {
+	o.Op.BuiltIn = true
+	if o.Op.Runtime != nil {
 		o.closedThrough = o.Op.Runtime.ClosedThrough(o.Op.UID)
 		// In a job of release 0.2.0, the watermark has given up windows with a late output. Their revisions would have only the new records.
 		o.revises = o.revises && (plan.Late == nil || o.Op.Runtime.Withdraws())
@@ -92,7 +93,8 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	}
 	o.Format = formatOf(plan.Assigner.kind, typ)
 	o.Index, err = o.Op.Declare(&holdfastv1.StateDescriptor{Name: windowsState + strings.ReplaceAll(typ, ":", "-"), Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "bytes"}, nil)
-	if o.deferred, _ = kept.(DeferredContents); o.deferred != nil {
+	o.deferred, _ = kept.(DeferredContents)
+	if o.deferred != nil {
 		o.deferred.Bind(o.StoredParts)
 	}
 	if err != nil {

@@ -59,7 +59,8 @@ type eventWindows interface {
 func (w *operator[K, T, V, OUT]) Open(op *chain.Operator) (err error) {
 	var kept Contents[T, V]
 	w.op = op
-	if kept, w.finish, w.function = w.begin(); w.function != nil {
+	kept, w.finish, w.function = w.begin()
+	if w.function != nil {
 		if err := op.OpenFunction(w.function); err != nil {
 			return err
 		}
@@ -193,7 +194,8 @@ func (w *operator[K, T, V, OUT]) putOut(key K) error {
 		}, func() (string, string, chain.Letter) {
 			return "window", "the window " + r.window.String(), w.letterOf(r)
 		})
-		if w.out.Err = nil; err != nil {
+		w.out.Err = nil
+		if err != nil {
 			return err
 		}
 	}

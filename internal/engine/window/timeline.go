@@ -183,7 +183,8 @@ func (l *timeline[V]) takePlaces(from, to int64) ([]string, error) {
 	_, places, err := l.places(from, to)
 	places = slices.Clone(places) // removing changes the order that they are part of
 	for _, place := range places {
-		if l.place = append(l.place[:0], place...); err == nil {
+		l.place = append(l.place[:0], place...)
+		if err == nil {
 			err = l.values.Remove(l.place)
 		}
 	}

@@ -125,7 +125,8 @@ func (c *change) someKeys() []string {
 	var keys []string
 	bytes := 0
 	for key, value := range c.cells {
-		if bytes += len(key) + len(value) + cellBytes; bytes > operandBytes && len(keys) > 0 {
+		bytes += len(key) + len(value) + cellBytes
+		if bytes > operandBytes && len(keys) > 0 {
 			break // a large entry goes alone: it may be as long as an operand can be
 		}
 		keys = append(keys, key)

@@ -65,7 +65,8 @@ func (m *kindModel) at(t *rapid.T, n int) map[string][]byte {
 			if err != nil {
 				t.Fatalf("%s: %v", o.cell, err)
 			}
-			if delete(state, o.cell); kept {
+			delete(state, o.cell)
+			if kept {
 				state[o.cell] = value
 			}
 		}
@@ -290,7 +291,8 @@ func (m *kindModel) changeMap(t *rapid.T, e Entry, text string) {
 	for _, key := range slices.Sorted(maps.Keys(cells)) {
 		parts = append(parts, key+"="+cells[key])
 	}
-	if delete(m.truth, k); len(parts) > 0 {
+	delete(m.truth, k)
+	if len(parts) > 0 {
 		m.truth[k] = strings.Join(parts, ",")
 	}
 }

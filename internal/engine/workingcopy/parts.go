@@ -33,7 +33,8 @@ func (p *Part) collect() error {
 	if err != nil {
 		return err
 	}
-	if p.pieces = append(p.pieces, piece...); next == nil {
+	p.pieces = append(p.pieces, piece...)
+	if next == nil {
 		return p.entry.load(p.pieces, 1)
 	}
 	s := p.entry.table.store
@@ -187,7 +188,8 @@ func (e Entry) Cells() map[string][]byte {
 	d, ttl := e.detail(), e.table.ttl()
 	out := make(map[string][]byte, len(d.cells))
 	for key, c := range d.cells {
-		if out[key] = c.value; c.absent || ttl.Expired(c.timeMs) && !e.table.rules.ReturnExpired {
+		out[key] = c.value
+		if c.absent || ttl.Expired(c.timeMs) && !e.table.rules.ReturnExpired {
 			out[key] = nil
 		}
 	}

@@ -104,7 +104,8 @@ func (t *Timers) Reach(until int64) {
 // collect makes a run of the changes whose time has come.
 func (t *Timers) collect(until int64) {
 	from := t.reached
-	if t.reached = max(from, until); until <= from || until < t.ownNext {
+	t.reached = max(from, until)
+	if until <= from || until < t.ownNext {
 		return
 	}
 	t.ownNext = math.MaxInt64
@@ -151,7 +152,8 @@ func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	t.collect(until)
 	t.page = &timerRun{left: page}
 	t.runs.add(t.page)
-	switch t.asks = a.NextMs != nil && a.GetNextMs() <= until; {
+	t.asks = a.NextMs != nil && a.GetNextMs() <= until
+	switch {
 	case t.asks && len(page) == 0:
 		return fmt.Errorf("%w: no timers up to %d, and one is due at %d", ErrMalformed, until, a.GetNextMs())
 	case !t.asks && a.NextMs != nil:
@@ -280,7 +282,8 @@ func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
 	changes := t.changes[t.taken-t.first : limit-t.first]
 	live, bytes := t.store.dueTimers[:0], 0
 	for _, c := range changes {
-		if bytes += len(c.raw); !c.void {
+		bytes += len(c.raw)
+		if !c.void {
 			live = append(live, c)
 		}
 	}

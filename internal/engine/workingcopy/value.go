@@ -140,7 +140,8 @@ func (e Entry) Elements(f func(element []byte) error) error {
 			if err := f(el.Value); err != nil {
 				return err
 			}
-			if kept++; refreshes {
+			kept++
+			if refreshes {
 				live = statevalue.AppendElement(live, el.Value)
 			}
 		}

@@ -263,7 +263,8 @@ func (d *decoder) object(fields []field) decode {
 			if dst, err = f.value(append(dst, f.label...)); err != nil {
 				return dst, rows.InColumn(f.name, err)
 			}
-			if dst = append(dst, ','); f.label == nil {
+			dst = append(dst, ',')
+			if f.label == nil {
 				d.skipped, dst = d.skipped+len(dst)-start, dst[:start]
 			}
 		}
@@ -284,7 +285,8 @@ func (d *decoder) blocks(brackets string, item decode) decode {
 				if err = d.withinLimits(dst); err == nil {
 					dst, err = item(dst)
 				}
-				if dst = append(dst, ','); err != nil {
+				dst = append(dst, ',')
+				if err != nil {
 					return dst, err
 				}
 			}

@@ -21,7 +21,8 @@ func (d *defaults) of(record *node, i int) ([]byte, bool) {
 
 // append reports whether the value, as the library has parsed it, is of the type.
 func (d *defaults) append(dst []byte, n *node, value any) ([]byte, bool) {
-	if d.steps++; d.steps > 100_000 || len(dst) > rows.MaxRecord {
+	d.steps++
+	if d.steps > 100_000 || len(dst) > rows.MaxRecord {
 		return dst, false
 	}
 	if n.Type == "union" {

@@ -139,7 +139,8 @@ func onlyBranchFor(v rows.Value, branches []*node) int {
 			return n.LogicalType != "" || slices.Contains([]string{"string", "enum", "bytes", "fixed"}, n.Type)
 		}
 	default:
-		if fits = isInteger; bytes.ContainsAny(v, ".eE") || !slices.ContainsFunc(branches, isInteger) {
+		fits = isInteger
+		if bytes.ContainsAny(v, ".eE") || !slices.ContainsFunc(branches, isInteger) {
 			fits = func(n *node) bool { return n.Type == "float" || n.Type == "double" }
 		}
 	}

@@ -63,7 +63,8 @@ func (l *linker) define(s *avro.SchemaNode, namespace string) *node {
 	}
 	n := &node{SchemaNode: s, name: s.Type}
 	if n.isNamed() {
-		if n.name = s.Name; s.Namespace != "" && !strings.Contains(s.Name, ".") {
+		n.name = s.Name
+		if s.Namespace != "" && !strings.Contains(s.Name, ".") {
 			n.name = s.Namespace + "." + s.Name
 		}
 		l.named[n.name], namespace = n, strings.TrimSuffix(n.name, shortName(n.name))
@@ -100,7 +101,8 @@ func innerTypes(s *avro.SchemaNode) (inner []*avro.SchemaNode) {
 func (l *linker) resolve() error {
 	for _, r := range l.references {
 		name := (*r.slot).Type
-		if *r.slot = cmp.Or(l.named[r.namespace+name], l.named[name]); *r.slot == nil {
+		*r.slot = cmp.Or(l.named[r.namespace+name], l.named[name])
+		if *r.slot == nil {
 			return rows.Mismatched("the type %q is not defined", name)
 		}
 	}

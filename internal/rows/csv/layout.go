@@ -49,11 +49,13 @@ func (s *splitter) sample(head []byte, eof bool, limit int) (records []record) {
 		}
 		r, used := record{width: len(s.fields), start: start, end: start + n, afterBlank: afterBlank}, 0
 		for i, f := range s.fields {
-			if r.cells = append(r.cells, strings.TrimSpace(string(f.text))); r.cells[i] != "" {
+			r.cells = append(r.cells, strings.TrimSpace(string(f.text)))
+			if r.cells[i] != "" {
 				used = i + 1
 			}
 		}
-		if r.cells, start, afterBlank = r.cells[:used], r.end, used == 0 && err == nil; !afterBlank {
+		r.cells, start, afterBlank = r.cells[:used], r.end, used == 0 && err == nil
+		if !afterBlank {
 			records = append(records, r)
 		}
 	}
@@ -79,10 +81,12 @@ func (f *Format) findLayout(head []byte, eof bool, delimiters []byte) (best layo
 	var rival byte
 	for i, delimiter := range delimiters {
 		l := layout{splitter: f.newSplitter(delimiter)}
-		if l.records = l.sample(head, eof, searched); len(l.records) == 0 && (eof || !f.Header) {
+		l.records = l.sample(head, eof, searched)
+		if len(l.records) == 0 && (eof || !f.Header) {
 			return l, nil
 		}
-		if f.rate(&l); i == 0 || l.score > best.score {
+		f.rate(&l)
+		if i == 0 || l.score > best.score {
 			best, rival = l, 0
 		} else if l.score == best.score && l.score > 0 {
 			rival = delimiter

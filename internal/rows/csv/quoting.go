@@ -39,7 +39,8 @@ func (r *reader) learnQuoting(header, body []byte, eof bool) {
 		if found == enclosing {
 			return
 		}
-		if hasStray = hasStray || found == stray; found == stray || err != nil {
+		hasStray = hasStray || found == stray
+		if found == stray || err != nil {
 			_, n = textfile.FirstLine(body, eof)
 		}
 		if n < 0 {

@@ -96,14 +96,16 @@ func (r *reader) readHead(file rows.File) error {
 	head, eof := r.Data[:min(len(r.Data), textfile.HeadSize)], r.EOF && len(r.Data) <= textfile.HeadSize
 	r.constants = r.format.Constants(file)
 	l, err := r.findLayout(head, eof, delimiters)
-	if r.splitter = l.splitter; err != nil || r.format.Header && len(l.records) == 0 {
+	r.splitter = l.splitter
+	if err != nil || r.format.Header && len(l.records) == 0 {
 		return err
 	}
 	header := record{cells: r.format.Columns.Names(), width: len(r.format.Columns)}
 	if r.format.Header {
 		header = l.records[l.header]
 	}
-	if r.named, r.width = len(header.cells), header.width; r.named > 1 {
+	r.named, r.width = len(header.cells), header.width
+	if r.named > 1 {
 		r.header = slices.Clone(head[header.start:header.end])
 	}
 	if r.format.Header && l.rowsEndInDelimiter() {
@@ -135,7 +137,8 @@ func (r *reader) findLayout(head []byte, eof bool, delimiters []byte) (layout, e
 		return l, err
 	}
 	narrow := *r.format
-	if narrow.Columns = narrow.Columns.Without(r.constants.Names()); len(narrow.Columns) > 0 {
+	narrow.Columns = narrow.Columns.Without(r.constants.Names())
+	if len(narrow.Columns) > 0 {
 		r.format = &narrow
 	}
 	return r.format.findLayout(head, eof, delimiters)
@@ -212,7 +215,8 @@ func (r *reader) learnSpellings(records []record) {
 	commas := slices.ContainsFunc(found, func(e evidence) bool { return e.commas > 0 })
 	for i := range r.columns {
 		c := &r.columns[i]
-		if c.numbers = (numberStyle{byte(r.format.DecimalSeparator), declared}); c.numbers.separator == 0 {
+		c.numbers = (numberStyle{byte(r.format.DecimalSeparator), declared})
+		if c.numbers.separator == 0 {
 			c.numbers = found[i].style(r.delimiter, commas)
 		}
 	}
@@ -266,7 +270,8 @@ func (r *reader) Next() ([]byte, error) {
 		}
 		if !r.blank() {
 			record := r.Take(n, r.lines)
-			if r.empty.measured, err = false, r.convert(record); err != nil {
+			r.empty.measured, err = false, r.convert(record)
+			if err != nil {
 				err = r.explain(err)
 			}
 			return r.Result(record, r.row, err)
@@ -320,7 +325,8 @@ func (r *reader) convert(record []byte) (err error) {
 			return rows.ErrTooLarge
 		}
 	}
-	if r.row = rows.Close(row, '}'); len(r.constants) > 0 {
+	r.row = rows.Close(row, '}')
+	if len(r.constants) > 0 {
 		r.row, err = r.constants.AddTo(r.row)
 	}
 	return err

@@ -30,7 +30,8 @@ func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 	w.needsQuotes[','] = w.needsQuotes[','] || f.Write.EscapeFormulas
 	var header []byte
 	if f.Columns != nil {
-		if header = w.start(nil, f.Columns); len(w.columns) == 0 {
+		header = w.start(nil, f.Columns)
+		if len(w.columns) == 0 {
 			return nil, rows.Mismatched("a file needs a column besides those of its partition")
 		}
 	}
@@ -43,7 +44,8 @@ func (w *writer) start(dst []byte, columns rows.Columns) []byte {
 	w.binder = w.converter.NewBinder(append(w.columns.Names(), w.omit...))
 	header := dst
 	for i, c := range w.columns {
-		if w.normalizers = append(w.normalizers, w.converter.Normalizer(&c.Type)); i > 0 {
+		w.normalizers = append(w.normalizers, w.converter.Normalizer(&c.Type))
+		if i > 0 {
 			header = append(header, w.delimiter())
 		}
 		header = w.appendField(header, []byte(c.Name), true)
@@ -134,7 +136,8 @@ func (w *writer) appendField(dst, text []byte, mayBeFormula bool) []byte {
 	quote := byte(w.Quote)
 	dst = append(dst, quote)
 	for _, c := range text {
-		if dst = append(dst, c); c == quote {
+		dst = append(dst, c)
+		if c == quote {
 			dst = append(dst, c)
 		}
 	}

@@ -66,7 +66,8 @@ func (d *jsonDecoder) use(text []byte) error {
 		if len(text) > rows.MaxSchema || json.Unmarshal(text, &schema) != nil {
 			return rows.Reject("the message's schema is larger than 1 MiB, or is not one of Kafka Connect")
 		}
-		if d.cached += len(text); d.cached > maxCached || len(d.schemas) >= rows.MaxSchemas {
+		d.cached += len(text)
+		if d.cached > maxCached || len(d.schemas) >= rows.MaxSchemas {
 			clear(d.schemas)
 			d.cached = len(text)
 		}

@@ -84,7 +84,8 @@ func readSome(f rows.FileFormat, in rows.File, position []byte, limit int) (got 
 		} else if err != nil {
 			row = fmt.Appendf(nil, "%T %[1]v", err)
 		}
-		if got = append(got, string(row)); err != nil && !errors.As(err, new(*rows.FailedRecord)) {
+		got = append(got, string(row))
+		if err != nil && !errors.As(err, new(*rows.FailedRecord)) {
 			return got, nil
 		}
 	}
@@ -213,7 +214,8 @@ func TestReader_TellsOutageFromDamage(t *testing.T) {
 		for end, in := range cases {
 			got, _ := readSome(f, in, nil, 9999)
 			last := len(got) - 1
-			if rowstest.Equal(t, variant, got[:last], want[:last]); !strings.HasPrefix(got[last], end) {
+			rowstest.Equal(t, variant, got[:last], want[:last])
+			if !strings.HasPrefix(got[last], end) {
 				t.Errorf("%s ends with %s, want %s", variant, got[last], end)
 			}
 		}

@@ -41,7 +41,8 @@ func TestParquet_PagesBeyondMemoryGoToTheDisk(t *testing.T) {
 	if held := heap() - before; held > b.Limit()/4 {
 		t.Errorf("the reader holds %d bytes of the heap, want at most a quarter of the budget", held)
 	}
-	if r.Close(); len(b.Holdings()) > 0 {
+	r.Close()
+	if len(b.Holdings()) > 0 {
 		t.Errorf("%v is left", b.Holdings())
 	}
 
@@ -79,7 +80,8 @@ func TestReader_AwaitsALargeRowAndGivesItsMemoryBack(t *testing.T) {
 		require.NoError(t, err)
 		for _, isLarge := range []bool{true, true, false} {
 			row, err := r.Next()
-			if require.NoError(t, err); len(row) >= len(large) != isLarge || in.Memory.HoldsRecord() != isLarge {
+			require.NoError(t, err)
+			if len(row) >= len(large) != isLarge || in.Memory.HoldsRecord() != isLarge {
 				t.Errorf("%s: got %d bytes and %v", name, len(row), b.Holdings())
 			}
 		}

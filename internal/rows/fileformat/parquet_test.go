@@ -82,13 +82,15 @@ func TestPublic_Parquet(t *testing.T) {
 			got := read(source(t, "parquet"), load(t, path), 3001)
 			for part, reason := range refusals {
 				if strings.Contains(t.Name(), part) {
-					if counts[reason]++; !strings.Contains(got[len(got)-1], reason) {
+					counts[reason]++
+					if !strings.Contains(got[len(got)-1], reason) {
 						t.Errorf("got %s, want %q", got[len(got)-1], reason)
 					}
 					return
 				}
 			}
-			if counts["read"]++; strings.Contains(path, "incorrect_map_schema") { // pyarrow refuses it
+			counts["read"]++
+			if strings.Contains(path, "incorrect_map_schema") { // pyarrow refuses it
 				rowstest.Equal(t, "DuckDB", got, rowstest.DuckDB(t, "from read_parquet(?)", path))
 			} else if strings.Contains(path, "int96_from_spark") { // pyarrow misreads the last row; the file's page has its value
 				rowstest.Equal(t, "pyarrow", got, append(rowstest.Python(t, "testdata/public.py", path)[:5], `{"a":"+290000-12-30T23:00:00Z"}`))

@@ -92,7 +92,8 @@ func hasNames(t *rows.Type) bool { return t.Kind == rows.Row || t.Elem != nil &&
 
 // spell returns an object with its names respelled, and whether it differs. The result is valid until the next call.
 func (p *speller) spell(object []byte) (_ []byte, changed bool, err error) {
-	if p.objects++; p.nameBytes > maxNameBytes {
+	p.objects++
+	if p.nameBytes > maxNameBytes {
 		p.names, p.nameBytes, p.start = map[string]*name{}, 0, name{}
 	}
 	changed = len(p.constants) > 0

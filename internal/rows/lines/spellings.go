@@ -100,7 +100,8 @@ const maxIndexes = 1024
 func (s *spellings) columnOf(name []byte) *rows.Column {
 	i, known := s.indexes[string(name)]
 	if !known {
-		if i = s.columns.Find(string(name)); len(s.indexes) < maxIndexes && len(name) < longestDateField {
+		i = s.columns.Find(string(name))
+		if len(s.indexes) < maxIndexes && len(name) < longestDateField {
 			s.indexes[string(name)] = i
 		}
 	}

@@ -29,7 +29,8 @@ func countOrder(t *testing.T, schemaType string, writes bool) {
 	instructions.Check(t, 1, func(m *instructions.Meter) {
 		for ctx := t.Context(); m.More(); {
 			var err error
-			if m.Begin(); writes {
+			m.Begin()
+			if writes {
 				_, _, err = e.Encode(0, nil, row)
 			} else {
 				_, err = d.Decode(ctx, &Message{Value: message})

@@ -59,7 +59,8 @@ func (s *Settings) fill(properties map[string]string, whole any) error {
 		return err
 	}
 	if s.KeyFormat == "" {
-		if s.KeyFormat = raw; s.isDebezium() {
+		s.KeyFormat = raw
+		if s.isDebezium() {
 			s.KeyFormat = s.valueFormat()
 		}
 	}

@@ -45,7 +45,8 @@ func olderRegistry(t *testing.T) string {
 		answer := map[string]any{"id": 1, "schema": schema}
 		if r.URL.Path != "/schemas/ids/1" && !strings.HasPrefix(r.URL.Path, "/subjects/") {
 			w.WriteHeader(http.StatusNotFound)
-			if answer = map[string]any{"error_code": 404}; strings.HasPrefix(r.URL.Path, "/schemas/ids/") {
+			answer = map[string]any{"error_code": 404}
+			if strings.HasPrefix(r.URL.Path, "/schemas/ids/") {
 				answer["error_code"] = 40403
 			}
 		}

@@ -103,7 +103,8 @@ func (c *schemaCache) fetch(ctx context.Context, key schemaID) (name string, s r
 		return name, s, err
 	}
 	number := binary.BigEndian.Uint32(id[1:])
-	if err = registry.ErrNotFound; int32(number) >= 0 { // to a larger id a registry answers as to a wrong URL
+	err = registry.ErrNotFound
+	if int32(number) >= 0 { // to a larger id a registry answers as to a wrong URL
 		s, err = c.client.ByID(ctx, number, key.topic+c.suffix)
 	}
 	return fmt.Sprint(number), s, err

@@ -78,7 +78,8 @@ func (s *Source) NewDecoder(env registry.Env) *Decoder {
 	}
 	d.key, d.value = s.part(s.KeyFormat, "-key", env, connect), s.part(s.valueFormat(), "-value", env, connect)
 	if c := d.value.schemas; c != nil {
-		if c.only, c.reader = s.schemaType(), s.reader; s.reader != nil {
+		c.only, c.reader = s.schemaType(), s.reader
+		if s.reader != nil {
 			c.only = registry.Avro
 		}
 	}

@@ -31,8 +31,10 @@ func (p *schemaParser) parse(parent *node, depth int) *node {
 		fail("the schema is incomplete, or has more than %d levels of nesting", rows.MaxDepth)
 	}
 	n := &node{element: &p.elements[0], name: p.elements[0].Name, leaf: p.leaves}
-	if p.elements = p.elements[1:]; parent != nil {
-		if n.defined, n.repeated = parent.defined, parent.repeated; n.element.RepetitionType.V != format.Required {
+	p.elements = p.elements[1:]
+	if parent != nil {
+		n.defined, n.repeated = parent.defined, parent.repeated
+		if n.element.RepetitionType.V != format.Required {
 			n.defined++
 		}
 		if n.repeats() {

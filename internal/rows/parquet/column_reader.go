@@ -46,7 +46,8 @@ func (c *columnReader) start(chunk *columnChunk) {
 	case chunk.FilePath != "":
 		fail("columns in other files are not supported")
 	}
-	if c.offset = m.DataPageOffset; m.DictionaryPageOffset > 0 && (m.DictionaryPageOffset < c.offset || c.offset == 0) {
+	c.offset = m.DataPageOffset
+	if m.DictionaryPageOffset > 0 && (m.DictionaryPageOffset < c.offset || c.offset == 0) {
 		c.offset = m.DictionaryPageOffset
 	}
 	if c.offset < 0 || c.offset > c.reader.file.Size || m.Type != c.element.Type.V {
@@ -62,7 +63,8 @@ func (c *columnReader) advance() {
 		return
 	}
 	c.inPage--
-	if c.definition, c.repetition = c.definitions.next(), c.repetitions.next(); c.repetition == 0 {
+	c.definition, c.repetition = c.definitions.next(), c.repetitions.next()
+	if c.repetition == 0 {
 		c.row++
 	}
 }
@@ -100,7 +102,8 @@ func (c *columnReader) nextPage() bool {
 		case format.DataPageV2:
 			c.startPageV2(h, packed)
 		}
-		if c.inChunk -= c.inPage; c.inPage < 0 || c.inChunk < 0 {
+		c.inChunk -= c.inPage
+		if c.inPage < 0 || c.inChunk < 0 {
 			fail("a page of column %q has an invalid number of values", c.element.Name)
 		}
 	}

@@ -50,7 +50,8 @@ type scratch struct {
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 func (c *columnWriter) addLevels(definition, repetition byte) {
-	if c.definitions = append(c.definitions, definition); c.repeated > 0 {
+	c.definitions = append(c.definitions, definition)
+	if c.repeated > 0 {
 		c.repetitions = append(c.repetitions, repetition)
 	}
 }
@@ -79,10 +80,13 @@ func (c *columnWriter) endPage() {
 	if c.physical != format.Boolean && c.dictionary.encode(c.values, c.size, &s.indexes) {
 		width := max(1, levelWidth(c.dictionary.count()-1))
 		h.Encoding, s.body = format.RLEDictionary, appendHybrid(append(s.body, byte(width)), s.indexes, width)
-	} else if c.widenBounds(c.values); c.physical == format.Boolean {
-		s.body = appendPacked(s.body, c.values, 1)
 	} else {
-		s.body = append(s.body, c.values...)
+		c.widenBounds(c.values)
+		if c.physical == format.Boolean {
+			s.body = appendPacked(s.body, c.values, 1)
+		} else {
+			s.body = append(s.body, c.values...)
+		}
 	}
 	c.pages = append(c.pages, c.seal(&format.PageHeader{Type: format.DataPage, DataPageHeader: some(h)}, s.body, s))
 	c.entries += int64(len(c.definitions))

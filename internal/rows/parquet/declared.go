@@ -79,7 +79,8 @@ func timeFor(n *node, field rows.Type) *rows.Type {
 	case *format.DateType:
 	case *format.TimestampType:
 		_, inNanos = t.Unit.Value.(*format.NanoSeconds)
-		if kind = rows.Timestamp; t.IsAdjustedToUTC {
+		kind = rows.Timestamp
+		if t.IsAdjustedToUTC {
 			kind = rows.Instant
 		}
 	default:

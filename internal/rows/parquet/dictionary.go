@@ -39,7 +39,8 @@ func (d *dictionary) encode(plain []byte, size int, indexes *[]uint32) bool {
 		}
 		found = append(found, d.index(rest[:n]))
 	}
-	if *indexes = found; first && len(d.values)+len(found)*int(levelWidth(d.count()))/8 >= len(plain) {
+	*indexes = found
+	if first && len(d.values)+len(found)*int(levelWidth(d.count()))/8 >= len(plain) {
 		*d = dictionary{closed: true}
 		return false
 	}
@@ -66,7 +67,8 @@ func (d *dictionary) index(v []byte) uint32 {
 	}
 	added := uint32(len(d.ends))
 	*slot, d.values = added, append(d.values, v...)
-	if d.ends = append(d.ends, uint32(len(d.values))); 2*len(d.ends) > len(d.slots) {
+	d.ends = append(d.ends, uint32(len(d.values)))
+	if 2*len(d.ends) > len(d.slots) {
 		d.slots = make([]uint32, 4*len(d.slots))
 		for i := range added {
 			*d.slot(d.value(i + 1)) = i + 1

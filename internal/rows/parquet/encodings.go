@@ -49,8 +49,11 @@ func (h *hybrid) unpack() {
 		header := h.in.uvarint()
 		if count := min(header>>1, math.MaxInt32); header&1 == 1 {
 			h.run, h.bit, h.packed = h.in.take(min(int(count)*int(h.width), len(h.in))), 0, 8*count
-		} else if h.value, h.repeats = int(bitsAt(h.in.take(int(h.width+7)/8), 0, h.width)), count; count > 0 {
-			return
+		} else {
+			h.value, h.repeats = int(bitsAt(h.in.take(int(h.width+7)/8), 0, h.width)), count
+			if count > 0 {
+				return
+			}
 		}
 	}
 	h.value, h.repeats = int(bitsAt(h.run, h.bit, h.width)), 1
@@ -81,7 +84,8 @@ func (d *deltas) nextBlock() {
 	if len(d.widths) == 0 {
 		d.least, d.widths = d.in.varint(), d.in.take(int(d.blocks))
 	}
-	if d.width = uint(d.widths.take(1)[0]); d.width > 64 {
+	d.width = uint(d.widths.take(1)[0])
+	if d.width > 64 {
 		fail("a delta has more than 64 bits")
 	}
 	d.packed, d.bit, d.inBlock = d.in.take(min(int(d.perBlock/8)*int(d.width), len(d.in))), 0, d.perBlock
@@ -91,7 +95,8 @@ func (d *deltas) next() int64 {
 	if d.left == 0 {
 		panic(cutOff)
 	}
-	if d.left--; !d.started {
+	d.left--
+	if !d.started {
 		d.started = true
 		return d.value
 	}

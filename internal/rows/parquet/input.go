@@ -132,7 +132,8 @@ func (w *thriftWalker) skipList(depth int) {
 		n = w.uvarint()
 	}
 	for range n {
-		if w.skip(header&15, depth); header&15 == thriftStruct {
+		w.skip(header&15, depth)
+		if header&15 == thriftStruct {
 			w.listed++
 		}
 	}

@@ -74,7 +74,8 @@ func (r *reader) grow(old []byte, n int) []byte {
 		return old[:n]
 	}
 	size := max(n, min(cap(old)+cap(old)/4, maxPage))
-	if r.reserved += size - cap(old); r.reserved > maxPages {
+	r.reserved += size - cap(old)
+	if r.reserved > maxPages {
 		fail("the pages of one row need more than 1 GiB; declare fewer columns")
 	}
 	return r.pages.allocate(size)[:n]
@@ -117,14 +118,16 @@ func (r *reader) readFooter() (root *node) {
 	encoded := make([]byte, size)
 	r.readAt(encoded, r.file.Size-8-size)
 	_, listed := measure(encoded)
-	if must(r.file.Memory.Keep(size + int64(listed)*listedBytes)); unmarshal(encoded, &metadata) == 0 {
+	must(r.file.Memory.Keep(size + int64(listed)*listedBytes))
+	if unmarshal(encoded, &metadata) == 0 {
 		panic(cutOff)
 	}
 	p := schemaParser{elements: metadata.Schema}
 	root, r.groups = p.parse(nil, 0), metadata.RowGroups
 	root.markDurations(metadata.durationUnits(p.leaves))
 	for _, g := range r.groups {
-		if r.total += g.NumRows; g.NumRows < 0 || r.total < 0 || len(g.Columns) != p.leaves {
+		r.total += g.NumRows
+		if g.NumRows < 0 || r.total < 0 || len(g.Columns) != p.leaves {
 			fail("a row group does not fit the schema")
 		}
 	}
@@ -194,7 +197,8 @@ func (r *reader) Next() (_ []byte, err error) {
 			fail("the levels of column %q contradict those beside it", c.element.Name)
 		}
 	}
-	if r.next++; err != nil {
+	r.next++
+	if err != nil {
 		return nil, &rows.FailedRecord{Place: r.Place(), Err: err}
 	}
 	return r.row, nil

@@ -25,7 +25,8 @@ type level struct {
 
 // add appends an element to the schema. The pointer is valid until the next call.
 func (w *writer) add(l level, name string, repetition format.FieldRepetitionType) (*format.SchemaElement, level) {
-	if l.path = append(slices.Clip(l.path), name); repetition != format.Required {
+	l.path = append(slices.Clip(l.path), name)
+	if repetition != format.Required {
 		l.defined++
 	}
 	if repetition == format.Repeated {
@@ -175,7 +176,8 @@ var units = [...]format.TimeUnit{millis, millis, millis, millis, micros, micros,
 
 // describe sets the physical and logical type of a leaf.
 func describe(e *format.SchemaElement, t *rows.Type) {
-	switch e.Type = some(physicalTypes[t.Kind]); t.Kind {
+	e.Type = some(physicalTypes[t.Kind])
+	switch t.Kind {
 	case rows.TinyInt, rows.SmallInt:
 		annotate(e, &format.IntType{BitWidth: int8(t.Kind.Bits()), IsSigned: true})
 	case rows.String:
@@ -188,14 +190,16 @@ func describe(e *format.SchemaElement, t *rows.Type) {
 	case rows.Date:
 		annotate(e, &format.DateType{})
 	case rows.Time:
-		if annotate(e, &format.TimeType{Unit: units[t.Precision]}); t.Precision <= 3 {
+		annotate(e, &format.TimeType{Unit: units[t.Precision]})
+		if t.Precision <= 3 {
 			e.Type.V = format.Int32
 		}
 	case rows.Timestamp, rows.Instant:
 		annotate(e, &format.TimestampType{IsAdjustedToUTC: t.Kind == rows.Instant, Unit: units[t.Precision]})
 	case rows.Decimal:
 		e.ConvertedType, e.Precision, e.Scale = some(deprecated.Decimal), some(int32(t.Precision)), some(int32(t.Scale))
-		if annotate(e, &format.DecimalType{Precision: e.Precision.V, Scale: e.Scale.V}); t.Precision <= 9 {
+		annotate(e, &format.DecimalType{Precision: e.Precision.V, Scale: e.Scale.V})
+		if t.Precision <= 9 {
 			e.Type.V = format.Int32
 		} else if t.Precision > 18 {
 			e.Type.V, e.TypeLength = format.FixedLenByteArray, some(int32(math.Ceil((float64(t.Precision)*math.Log2(10)+1)/8)))

@@ -36,7 +36,8 @@ func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 	// Readers distrust the statistics of text unless the writer's name has this form.
 	w.metadata = format.FileMetaData{Version: 1, CreatedBy: "holdfast version 1.0.0 (build rows)"}
 	w.metadata.Schema = append(w.metadata.Schema, format.SchemaElement{Name: "schema", NumChildren: some(int32(len(columns)))})
-	if w.shred = w.object(level{}, columns, omit); w.invalid != nil {
+	w.shred = w.object(level{}, columns, omit)
+	if w.invalid != nil {
 		return nil, w.invalid
 	}
 	w.write([]byte(magic))

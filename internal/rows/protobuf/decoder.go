@@ -83,7 +83,8 @@ func appendMessage(dst []byte, m protoreflect.Message) (_ []byte, err error) {
 	dst = append(dst, '{')
 	for i := range fields.Len() {
 		f := fields.Get(i)
-		switch dst = append(append(append(dst, '"'), f.Name()...), `":`...); {
+		dst = append(append(append(dst, '"'), f.Name()...), `":`...)
+		switch {
 		case f.IsMap():
 			dst, err = appendMap(dst, f, m.Get(f).Map())
 		case f.IsList():
@@ -93,7 +94,8 @@ func appendMessage(dst []byte, m protoreflect.Message) (_ []byte, err error) {
 		default:
 			dst, err = appendValue(dst, f, m.Get(f))
 		}
-		if dst = append(dst, ','); err != nil {
+		dst = append(dst, ',')
+		if err != nil {
 			return dst, rows.InColumn(string(f.Name()), err)
 		}
 	}

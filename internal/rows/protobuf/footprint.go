@@ -50,7 +50,8 @@ func footprint(d protoreflect.MessageDescriptor, payload []byte, depth int) int6
 		}
 		_, _, tag := protowire.ConsumeTag(payload)
 		f, content := d.Fields().ByNumber(number), payload[tag:n]
-		if payload = payload[n:]; kind == protowire.BytesType {
+		payload = payload[n:]
+		if kind == protowire.BytesType {
 			content, _ = protowire.ConsumeBytes(content)
 		}
 		switch {

@@ -131,7 +131,8 @@ func (c *Client) follow(ctx context.Context, s *Schema, references []reference, 
 		if seen[r.Name] {
 			continue
 		}
-		if seen[r.Name] = true; len(seen) > maxReferences {
+		seen[r.Name] = true
+		if len(seen) > maxReferences {
 			return rows.Mismatched("a schema has more than %d references", maxReferences)
 		}
 		if contextOf(r.Subject) == "" {

@@ -52,7 +52,8 @@ var secretReference = regexp.MustCompile(`^(\$\{(env|file):[^}]+\})?$`)
 
 // UnmarshalText refuses the secret itself, because properties are stored and shown.
 func (s *Secret) UnmarshalText(text []byte) error {
-	if *s = Secret(text); !secretReference.Match(text) {
+	*s = Secret(text)
+	if !secretReference.Match(text) {
 		return errors.New("must be a reference to a secret, such as ${env:HOLDFAST_SECRET_REGISTRY} or ${file:registry}")
 	}
 	return nil
@@ -99,7 +100,8 @@ func (c *Client) logIn(request *http.Request) (*http.Client, error) {
 func tlsConfig(ca, certificate, key string) (*tls.Config, error) {
 	config := &tls.Config{}
 	if ca != "" {
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM([]byte(ca)) {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM([]byte(ca)) {
 			return nil, errors.New("registry.ssl.ca has no certificate in PEM")
 		}
 	}

@@ -36,7 +36,8 @@ func inModule(t testing.TB, path string) string {
 // The script can import rowstest.py.
 func Python(t testing.TB, script string, args ...string) []string {
 	t.Helper()
-	if args = slices.Concat([]string{script}, args); !strings.HasSuffix(script, ".py") {
+	args = slices.Concat([]string{script}, args)
+	if !strings.HasSuffix(script, ".py") {
 		args = slices.Insert(args, 0, "-c")
 	}
 	cmd := exec.CommandContext(t.Context(), output(t, exec.Command(inModule(t, "scripts/formats-python.sh"))), args...)
@@ -108,7 +109,8 @@ func Equal(t testing.TB, what string, got, want []string) {
 func parse(row string) (v any) {
 	type invalid string
 	d := json.NewDecoder(strings.NewReader(row))
-	if d.UseNumber(); d.Decode(&v) != nil || d.More() {
+	d.UseNumber()
+	if d.Decode(&v) != nil || d.More() {
 		return invalid(row)
 	}
 	return v

@@ -66,7 +66,8 @@ func (in *Input) More() error {
 	filled := copy(window, in.Data)
 	for filled < len(window) && in.err == nil && !in.EOF {
 		n, err := in.text.Read(window[filled:])
-		if filled, in.EOF = filled+n, errors.Is(err, io.EOF); err != nil && !in.EOF {
+		filled, in.EOF = filled+n, errors.Is(err, io.EOF)
+		if err != nil && !in.EOF {
 			in.err = in.classify(err)
 		}
 	}
@@ -76,7 +77,8 @@ func (in *Input) More() error {
 
 // grow returns the part of the buffer to fill, which gets a new size if need be. Little is read beyond a large record, so that Shrink keeps little.
 func (in *Input) grow(size int) ([]byte, error) {
-	if in.large = in.large || len(in.Data) >= budget.LargeRecord; !in.large {
+	in.large = in.large || len(in.Data) >= budget.LargeRecord
+	if !in.large {
 		if size > len(in.buffer) || size < len(in.buffer)/8 {
 			in.buffer = make([]byte, size)
 		}
@@ -154,7 +156,8 @@ func FirstLine(text []byte, eof bool) (length, next int) {
 		if cr := bytes.IndexByte(step[:end], '\r'); cr >= 0 {
 			end = cr
 		}
-		if length += end; end < len(step) {
+		length += end
+		if end < len(step) {
 			break
 		}
 	}

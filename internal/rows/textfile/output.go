@@ -41,7 +41,8 @@ func (o *output) Write(row []byte) error {
 	if err != nil {
 		return err
 	}
-	if o.block = append(block, '\n'); len(o.block) < blockSize {
+	o.block = append(block, '\n')
+	if len(o.block) < blockSize {
 		return nil
 	}
 	return o.writeBlock()
@@ -49,7 +50,8 @@ func (o *output) Write(row []byte) error {
 
 func (o *output) writeBlock() error {
 	block := o.block
-	if o.block = o.block[:0]; o.codec != "" {
+	o.block = o.block[:0]
+	if o.codec != "" {
 		block = pack.Block(o.codec, nil, block)
 	}
 	o.written += int64(len(block))

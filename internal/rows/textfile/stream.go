@@ -73,7 +73,8 @@ func (s *sequence) Read(b []byte) (int, error) {
 	if s.next >= s.Size {
 		return 0, io.EOF
 	}
-	if b = b[:min(int64(len(b)), s.Size-s.next)]; s.err == nil {
+	b = b[:min(int64(len(b)), s.Size-s.next)]
+	if s.err == nil {
 		s.err = s.ReadFull(b, s.next)
 	}
 	if s.err != nil {
@@ -116,7 +117,8 @@ func (s *stream) open(f rows.File, declared Encoding) error {
 		}
 	}
 	found, mark := detectEncoding(start, declared.Encoding)
-	if s.text, s.mark, s.transcoded = unpacked, int64(mark), found != unicode.UTF8; s.transcoded {
+	s.text, s.mark, s.transcoded = unpacked, int64(mark), found != unicode.UTF8
+	if s.transcoded {
 		s.text = found.NewDecoder().Reader(unpacked)
 	}
 	_, err = unpacked.Discard(mark)

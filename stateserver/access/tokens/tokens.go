@@ -67,7 +67,8 @@ func Parse(file []byte) ([]Entry, error) {
 		if err := e.Check(); err != nil {
 			return nil, fmt.Errorf("entry %d: %w", i+1, err)
 		}
-		if e.SHA256 = strings.ToLower(e.SHA256); e.Token != "" {
+		e.SHA256 = strings.ToLower(e.SHA256)
+		if e.Token != "" {
 			e.SHA256 = Hash(strings.TrimSpace(e.Token))
 		}
 		if other, ok := seen[e.SHA256]; ok {

@@ -125,7 +125,8 @@ func checkReadBounded(t T, f backend.Factory) {
 	const limit = cacheBytes + entries*size/8
 	read := 0
 	for es.Next() {
-		if read++; read%(entries/4) == entries/8 {
+		read++
+		if read%(entries/4) == entries/8 {
 			if more := heap() - before; more > limit {
 				t.Errorf("after %d of %d entries, reading takes %d bytes of memory for a snapshot of %d", read, entries, more, entries*size)
 			}

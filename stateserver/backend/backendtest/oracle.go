@@ -67,7 +67,8 @@ func (o *oracle) apply(sections []keyedstate.Section) {
 				if err != nil {
 					panic(err) // the suite's own batches are well-formed
 				}
-				if delete(o.values, p); kept {
+				delete(o.values, p)
+				if kept {
 					o.values[p] = string(value)
 				}
 			case op == keyedstate.OpDelete:

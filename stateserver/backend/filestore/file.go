@@ -118,7 +118,8 @@ func (f *File) Want(need Need) {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
 	if f.own == "" {
-		if f.need = need; f.e.path == "" {
+		f.need = need
+		if f.e.path == "" {
 			f.s.startWorker()
 		}
 	}

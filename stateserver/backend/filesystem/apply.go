@@ -95,7 +95,8 @@ func (s *state) applySection(si, named int, sec *keyedstate.Section, hashes []ui
 	for len(hashes) > 0 {
 		n := min(len(hashes), warmBatch)
 		for i, h := range hashes[:n] {
-			if groups[i] = named; named < 0 {
+			groups[i] = named
+			if named < 0 {
 				groups[i] = s.cfg.GroupOf(h)
 			}
 		}

@@ -94,7 +94,8 @@ func BenchmarkApply(b *testing.B) {
 		run("filesystem", func(s []keyedstate.Section) error { return st.Apply(s, 0) })
 		n := 0
 		run("sealed", func(s []keyedstate.Section) error {
-			if n++; n%(keys/benchBatch/2+1) == 0 { // half of the keys change between two cuts
+			n++
+			if n%(keys/benchBatch/2+1) == 0 { // half of the keys change between two cuts
 				sn, err := st.Cut(uint64(n))
 				if err != nil {
 					return err

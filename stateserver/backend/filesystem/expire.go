@@ -44,7 +44,8 @@ func (s *state) cleanUp(sections []keyedstate.Section) {
 		}
 		c.credit -= cost
 		s.cleanTable(c.state, c.group)
-		if c.group++; c.group == len(s.states[c.state].groups) || s.cfg.States[c.state].TTLMs == 0 {
+		c.group++
+		if c.group == len(s.states[c.state].groups) || s.cfg.States[c.state].TTLMs == 0 {
 			c.group, c.state = 0, (c.state+1)%len(s.states)
 		}
 	}

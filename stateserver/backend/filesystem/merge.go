@@ -64,7 +64,8 @@ func (m *merge) advance(i int) {
 // Next implements [backend.Entries].
 func (m *merge) Next() bool {
 	for m.err == nil {
-		if m.err = m.ctx.Err(); m.err != nil {
+		m.err = m.ctx.Err()
+		if m.err != nil {
 			break
 		}
 		newest := m.smallest()

@@ -100,8 +100,10 @@ func (s *state) getBatch(si, named int, lengths []uint32, keys []byte, dst *keye
 	for i, n := range lengths {
 		hashes[i] = keyedstate.HashKey(rest[:n])
 		rest = rest[n:]
-		if groups[i] = named; named < 0 {
-			if groups[i] = s.cfg.GroupOf(hashes[i]); uint(groups[i]) >= uint(len(d.groups)) {
+		groups[i] = named
+		if named < 0 {
+			groups[i] = s.cfg.GroupOf(hashes[i])
+			if uint(groups[i]) >= uint(len(d.groups)) {
 				return nil, false, s.cfg.ForeignKey(hashes[i])
 			}
 		}

@@ -82,7 +82,8 @@ func (l *lineage) start(g generation) {
 	})
 	for i, x := range g {
 		s := openState(l.t, l.host.Backend, "s", x.space)
-		if l.running[i].state = s; l.own {
+		l.running[i].state = s
+		if l.own {
 			require.NoError(l.t, s.Restore(l.t.Context(), l.files, l.completed[i].written.Handles))
 			continue
 		}

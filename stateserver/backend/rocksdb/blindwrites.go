@@ -55,7 +55,8 @@ func (u *unseen) mustRead(p *pending, limit int64) bool {
 		if u.waiting == nil {
 			u.waiting = make([]uint8, slots)
 		}
-		if u.waiting[slot]++; u.waiting[slot] > mostWaiting {
+		u.waiting[slot]++
+		if u.waiting[slot] > mostWaiting {
 			u.waiting[slot] = 0
 			must = true
 		}

@@ -111,7 +111,8 @@ func (c *capture) add(t treeCut, dir string) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	err = t.db.Checkpoint(dir)
 	tables := t.fs.takeLinked()
-	if c.tables = append(c.tables, tables...); err != nil {
+	c.tables = append(c.tables, tables...)
+	if err != nil {
 		return err
 	}
 	inCut := make(map[string]bool, len(tables))

@@ -140,7 +140,8 @@ func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
 		named[h.GetFile()] = true
 	}
 	for t, f := range e.files {
-		if f.acked = false; named[f.File] {
+		f.acked = false
+		if named[f.File] {
 			delete(e.files, t)
 		}
 	}

@@ -215,7 +215,8 @@ const (
 
 // isLarge reports whether most of the tree is in tables.
 func (l *lookup) isLarge(s *State) bool {
-	if l.known -= len(l.keys); l.known < 0 {
+	l.known -= len(l.keys)
+	if l.known < 0 {
 		l.known = largeAgain
 		l.large = slices.ContainsFunc(s.trees, func(t *tree) bool { return t.tableBytes() > int64(s.memTable) })
 	}

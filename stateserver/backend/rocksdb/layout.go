@@ -115,14 +115,19 @@ func (c *cursor) next() bool {
 		}
 		x := c.rest[0]
 		c.tree, c.rest = x.tree, c.rest[1:]
-		if c.it, c.err = x.tree.db.NewIter(x.bounds(c.state)); c.err != nil {
+		c.it, c.err = x.tree.db.NewIter(x.bounds(c.state))
+		if c.err != nil {
 			return false
 		}
 	}
-	if c.key = c.it.Key(); len(c.key) < keyHeader {
+	c.key = c.it.Key()
+	if len(c.key) < keyHeader {
 		c.err = errValue
-	} else if c.value, c.err = c.it.ValueAndErr(); c.err == nil {
-		c.value, c.found, c.err = stored(c.value)
+	} else {
+		c.value, c.err = c.it.ValueAndErr()
+		if c.err == nil {
+			c.value, c.found, c.err = stored(c.value)
+		}
 	}
 	return c.err == nil
 }

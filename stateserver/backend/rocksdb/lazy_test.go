@@ -216,7 +216,8 @@ func TestRead_WaitsForTheStorage(t *testing.T) {
 				done := make(chan error)
 				go func() { done <- work(c, s) }()
 				await.Until(t, time.Minute, "retries", func() bool { return c.files.refused.Load() >= 2 })
-				if c.files.away.Store(!returns); !returns {
+				c.files.away.Store(!returns)
+				if !returns {
 					s.stop() // the attempt ends
 				}
 				if err := <-done; (err == nil) != returns || errors.Is(err, filestore.ErrLost) {
@@ -283,7 +284,8 @@ func TestRestore_CopiesSurviveARestart(t *testing.T) {
 		content, err := os.ReadFile(path)
 		require.NoError(t, errors.Join(err, os.WriteFile(path, damage(content), 0o600), os.WriteFile(path+".partial", []byte("half"), 0o600)))
 		h := newHost(t, c.writer.copies)
-		if err = c.attempt(h); name == "flipped" {
+		err = c.attempt(h)
+		if name == "flipped" {
 			err = c.attempt(h)
 		}
 		if err != nil || (c.files.opened == 1) != (name == "intact") {
@@ -338,7 +340,8 @@ func TestUploadEarly_SurvivesAnAbortAndLeavesNothing(t *testing.T) {
 	}
 	unused, used := rewrite(), rewrite()
 	c.files.write(t, s, 2, c.base, true) // aborted
-	if c.base = c.files.write(t, s, 3, c.base, true); c.table().File != used.File {
+	c.base = c.files.write(t, s, 3, c.base, true)
+	if c.table().File != used.File {
 		t.Fatalf("the checkpoint names %s, want %s", c.table().File, used.File)
 	}
 	then := maps.Clone(c.want)

@@ -106,7 +106,8 @@ func (l *loader) add(e backend.Entry) error {
 	if err := l.w.Set(l.key, l.value); err != nil {
 		return err
 	}
-	if l.bytes += len(l.key) + len(l.value); l.bytes >= loadTable {
+	l.bytes += len(l.key) + len(l.value)
+	if l.bytes >= loadTable {
 		return l.endTable()
 	}
 	return nil

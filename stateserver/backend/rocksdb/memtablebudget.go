@@ -39,7 +39,8 @@ func (r *room) fits(bytes, ops uint64) bool {
 // took notes a batch that was written.
 func (r *room) took(bytes, ops uint64) {
 	r.sinceCut += bytes + ops*entryTakes
-	if r.toSize += bytes; r.toSize > r.size {
+	r.toSize += bytes
+	if r.toSize > r.size {
 		r.size, r.toSize = min(2*r.size, r.most), 0
 	}
 }

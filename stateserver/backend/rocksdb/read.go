@@ -78,7 +78,8 @@ func (e *entries) Next() (found bool) {
 	if err != nil {
 		e.s.fail(err)
 	}
-	if e.err = e.s.err(); e.err != nil && !errors.Is(e.err, filestore.ErrUnavailable) && !errors.Is(e.err, errWrongBytes) && e.s.ctx.Err() == nil {
+	e.err = e.s.err()
+	if e.err != nil && !errors.Is(e.err, filestore.ErrUnavailable) && !errors.Is(e.err, errWrongBytes) && e.s.ctx.Err() == nil {
 		e.err = fmt.Errorf("%w: %w", backend.ErrDamaged, e.err)
 	}
 	return found && e.err == nil

@@ -233,7 +233,8 @@ func (s *State) fetchFirst(ctx context.Context, budget int64) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(s.b.transfers)
 	for _, t := range tables {
-		if budget -= t.size; t.file == nil || budget < 0 && !t.file.Suspect() {
+		budget -= t.size
+		if t.file == nil || budget < 0 && !t.file.Suspect() {
 			continue
 		}
 		g.Go(func() error {

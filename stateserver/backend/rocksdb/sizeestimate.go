@@ -37,7 +37,8 @@ func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 	var size amount
 	err = s.do("measure", func() error {
 		live, ended, err := s.layout.count(state, sampleLimit)
-		if size = live; err != nil || ended {
+		size = live
+		if err != nil || ended {
 			return err
 		}
 		size, err = s.layout.measureTables(state)
@@ -51,7 +52,8 @@ func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 func (l layout) count(state int, limit amount) (live amount, ended bool, err error) {
 	for _, x := range l[state] {
 		w, err := walk(x.tree.db, x.bounds(state), limit)
-		if live = live.plus(w.live); err != nil || !w.ended {
+		live = live.plus(w.live)
+		if err != nil || !w.ended {
 			return live, false, err
 		}
 	}
@@ -165,7 +167,8 @@ func walk(db *pebble.DB, keys *pebble.IterOptions, limit amount) (w walked, err 
 			w.live.entries++
 			w.live.bytes += int64(len(key) + len(value))
 		}
-		if w.stored, w.group = passed(), group; w.stored.reaches(limit) {
+		w.stored, w.group = passed(), group
+		if w.stored.reaches(limit) {
 			return w, nil
 		}
 	}

@@ -112,7 +112,8 @@ func (s *State) writeTable(ctx context.Context, files backend.Files, t *table, i
 		if t.file != nil && (h.File != t.durable.GetFile() || h.File != t.uploaded.File) {
 			t.file.StoredAs(sourcesOf(files), h)
 		}
-		if t.uploaded, t.durable = h, h; incremental {
+		t.uploaded, t.durable = h, h
+		if incremental {
 			if t.file != nil {
 				t.file.Disown()
 			}
@@ -154,7 +155,8 @@ func (s *State) uploadTable(ctx context.Context, files backend.Files, t *table, 
 	if h.File == "" {
 		return h, nil
 	}
-	switch t.uploaded = t.handle(h, false); {
+	t.uploaded = t.handle(h, false)
+	switch {
 	case t.file == nil:
 	case t.durable == nil:
 		t.file.StoredAs(sourcesOf(files), t.uploaded)

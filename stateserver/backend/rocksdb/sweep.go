@@ -75,7 +75,8 @@ func (s *State) sweep(n int, nowMs int64) (err error) {
 	if !w.busy && w.freed >= max(compactBytes, w.seen/4) {
 		s.compact(state)
 	}
-	if w.seen, w.freed, w.state = 0, 0, (w.state+1)%len(w.states); w.state == 0 {
+	w.seen, w.freed, w.state = 0, 0, (w.state+1)%len(w.states)
+	if w.state == 0 {
 		s.rest(nowMs)
 	}
 	return nil

@@ -53,7 +53,8 @@ func (t *tree) addTables(number uint32) (sum tally, err error) {
 			return sum, err
 		}
 		all, err := t.talliesOf(x, number, first == last && !info.Virtual)
-		if x.release(); err != nil {
+		x.release()
+		if err != nil {
 			return sum, err
 		}
 		if info.Virtual {
@@ -69,7 +70,8 @@ func (t *tree) addTables(number uint32) (sum tally, err error) {
 func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	var whole, within int64
 	for n, t := range all {
-		if whole += t.ValueBytes + t.DeleteBytes; n >= first && n <= last {
+		whole += t.ValueBytes + t.DeleteBytes
+		if n >= first && n <= last {
 			within += t.ValueBytes + t.DeleteBytes
 		}
 	}

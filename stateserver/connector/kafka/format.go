@@ -37,7 +37,8 @@ type rowEncoder struct {
 }
 
 func (p *target) useFormat(format *messageformat.Sink, env *connector.Env) {
-	if p.rows = (&rowEncoder{format: format, env: env, topics: len(p.topics)}); format.DeadLetters != "" {
+	p.rows = (&rowEncoder{format: format, env: env, topics: len(p.topics)})
+	if format.DeadLetters != "" {
 		p.topics = append(slices.Clip(p.topics), format.DeadLetters)
 	}
 }
@@ -70,7 +71,8 @@ func (e *rowEncoder) batches(ctx context.Context, out *publish.Output, f func(pu
 	before := e.encoder.Dropped()
 	return out.Batches(ctx, e.topics, func(b publish.Batch) error {
 		encoded, err := e.encode(out, b)
-		if e.stopped = err != nil; e.stopped {
+		e.stopped = err != nil
+		if e.stopped {
 			return err
 		}
 		out.DroppedFields = uint64(e.encoder.Dropped() - before)
@@ -126,7 +128,8 @@ func (e *rowEncoder) setAside(out *publish.Output, b *publish.Batch, r publish.R
 		return publish.Rejected(r, cause.Error()+"; `holdfast sink redirect JOB SINK --property dead-letter.topic=TOPIC` keeps such rows")
 	}
 	i := uint32(r.Record - b.First)
-	if b.Topics[i] = uint32(e.topics); len(b.Partitions) > 0 {
+	b.Topics[i] = uint32(e.topics)
+	if len(b.Partitions) > 0 {
 		b.Partitions[i] = -1
 	}
 	at, found := slices.BinarySearchFunc(b.Headers, i, func(h *holdfastv1.OutputHeaders, i uint32) int { return cmp.Compare(h.Record, i) })

@@ -47,7 +47,8 @@ func inTopic(err error, topic string) error {
 // explain describes the error of a round for users.
 func (c *Client) explain(id string, err error) *publish.Problem {
 	e := &publish.Problem{Metadata: map[string]string{}, Err: err}
-	if e.Message = forbidden(id, err); e.Message != "" {
+	e.Message = forbidden(id, err)
+	if e.Message != "" {
 		return e
 	}
 	var refused *refusedError
@@ -56,7 +57,8 @@ func (c *Client) explain(id string, err error) *publish.Problem {
 		refused.metadata(e.Metadata)
 		return e
 	}
-	if e.Message = unusable(err); e.Message != "" {
+	e.Message = unusable(err)
+	if e.Message != "" {
 		if topic := missingTopic(err); topic != "" {
 			e.Metadata["missing_topic"] = topic // by which a new version of the program may correct it
 		}

@@ -21,7 +21,8 @@ func TestQuota_LongerThanARequest(t *testing.T) {
 	before, tries := p.Met(crashpoint.ProducerInitialized), 0
 	var epochs atomic.Int32 // that were taken when the records came again
 	c.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		if tries++; tries > 1 {
+		tries++
+		if tries > 1 {
 			epochs.Store(int32(p.Met(crashpoint.ProducerInitialized) - before))
 			return nil, nil, false
 		}

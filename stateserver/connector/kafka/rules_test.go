@@ -42,7 +42,8 @@ func TestRules_ProduceIsNotTaken(t *testing.T) {
 	refused := 0
 	c.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		q := req.(*kmsg.ProduceRequest)
-		if refused++; refused > 3 || len(q.Topics[0].Partitions) < 2 {
+		refused++
+		if refused > 3 || len(q.Topics[0].Partitions) < 2 {
 			return nil, nil, false
 		}
 		c.KeepControl()
@@ -125,7 +126,8 @@ func TestRules_LostCommit(t *testing.T) {
 	l.Complete(t, publishtest.Batch("a", 20, 20))
 	seen := 0
 	c.ControlKey(int16(kmsg.EndTxn), func(kmsg.Request) (kmsg.Response, error, bool) {
-		if seen++; seen < 2 { // the first is that of the beginning
+		seen++
+		if seen < 2 { // the first is that of the beginning
 			return nil, nil, false
 		}
 		return nil, errors.New("the connection is gone"), true

@@ -22,7 +22,8 @@ func TestTimeout_RisesToTheBoundOfTheBrokers(t *testing.T) {
 	rounds := 0
 	for x.failed(long, kerr.ProducerFenced) {
 		settle(&x, 15*time.Minute)
-		if rounds++; rounds > 40 {
+		rounds++
+		if rounds > 40 {
 			t.Fatal("it never ends")
 		}
 	}

@@ -42,14 +42,17 @@ func parseAddress(s Settings) (a address, _ error) {
 		return a, errors.New("url must not contain a password; set the property password to ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}")
 	}
 	a = address{host: strings.ToLower(u.Hostname()), database: u.Path[1:], user: cmp.Or(s.User, u.User.Username())}
-	if a.sslMode = cmp.Or(s.SSLMode, query.Get("sslmode")); a.sslMode == "" && s.CA+s.Certificate == "" && (a.host == "localhost" || net.ParseIP(a.host).IsLoopback()) {
+	a.sslMode = cmp.Or(s.SSLMode, query.Get("sslmode"))
+	if a.sslMode == "" && s.CA+s.Certificate == "" && (a.host == "localhost" || net.ParseIP(a.host).IsLoopback()) {
 		a.sslMode = "disable"
 	}
-	if query.Del("sslmode"); err != nil || len(query) > 0 || !slices.Contains([]string{"", "disable", "require", "verify-full"}, a.sslMode) {
+	query.Del("sslmode")
+	if err != nil || len(query) > 0 || !slices.Contains([]string{"", "disable", "require", "verify-full"}, a.sslMode) {
 		return a, errors.New("url may have only the parameter sslmode, with the value disable, require or verify-full")
 	}
 	port, err := strconv.ParseUint(cmp.Or(u.Port(), "5432"), 10, 16)
-	switch a.port = uint16(port); {
+	a.port = uint16(port)
+	switch {
 	case err != nil:
 		return a, errors.New("the port in url must be below 65536")
 	case a.user == "":
@@ -97,7 +100,8 @@ func connect(ctx context.Context, c config, env *connector.Env) (*connection, er
 	if pc.TLSConfig, err = tlsConfig(c.address, secrets); err != nil {
 		return nil, err
 	}
-	if pc.RequireAuth = "password,md5,scram-sha-256"; env.AllowNoLogin {
+	pc.RequireAuth = "password,md5,scram-sha-256"
+	if env.AllowNoLogin {
 		pc.RequireAuth += ",none"
 	}
 	pg, err := pgconn.ConnectConfig(ctx, pc)
@@ -114,7 +118,8 @@ func tlsConfig(a address, secrets map[string]string) (*tls.Config, error) {
 	ca := secrets["ssl.ca.pem"]
 	c := &tls.Config{ServerName: a.host, InsecureSkipVerify: a.sslMode == "require" && ca == ""}
 	if ca != "" {
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM([]byte(ca)) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM([]byte(ca)) {
 			return nil, publish.Problemf("ssl.ca.pem has no certificate in PEM format")
 		}
 	}

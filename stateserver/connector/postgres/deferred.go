@@ -56,7 +56,8 @@ func (w *writer) findCulprits(ctx context.Context) error {
 	var suspects []suspect
 	size := 0
 	w.onTrial = func(r record, reason string) error {
-		if size += len(r.Key) + len(r.Value) + changeBytes; size > maxSuspectBytes {
+		size += len(r.Key) + len(r.Value) + changeBytes
+		if size > maxSuspectBytes {
 			return errTrialEnded
 		}
 		r.Key, r.Value, r.Stamp = slices.Clone(r.Key), slices.Clone(r.Value), nil

@@ -85,7 +85,8 @@ func (s schema) write(id int, fields map[string]string) modification {
 		names, values, sets = names+","+name, values+","+fields[name], append(sets, name+"="+fields[name])
 	}
 	m.record += "}"
-	switch m.sql = fmt.Sprintf("INSERT INTO TBL (%s) VALUES (%s);", names, values); {
+	m.sql = fmt.Sprintf("INSERT INTO TBL (%s) VALUES (%s);", names, values)
+	switch {
 	case s.appends:
 	case len(sets) == 0:
 		m.sql = fmt.Sprintf("PERFORM FROM TBL WHERE id = %d; IF NOT FOUND THEN %s END IF;", id, m.sql)
@@ -116,7 +117,8 @@ func (s schema) randomCommit(random *rand.Rand, withBadRows bool) (all []modific
 		m := s.write(id, fields)
 		switch {
 		case withBadRows && random.IntN(20) == 0:
-			if fields = map[string]string{"n": "-1"}; s.deferred {
+			fields = map[string]string{"n": "-1"}
+			if s.deferred {
 				fields = map[string]string{"ref": "999"}
 			}
 			m = s.write(100+i, fields)

@@ -29,7 +29,8 @@ func (w *writer) send(ctx context.Context, g *group, statement string) (affected
 	}
 	sql, params := w.given(g, statement)
 	w.unsent.batch.ExecParams(sql, params, nil, []int16{pgtype.BinaryFormatCode}, nil)
-	if w.unsent.rows += len(g.rows); w.unsent.rows >= w.to.size.atMost(pipelineRows) {
+	w.unsent.rows += len(g.rows)
+	if w.unsent.rows >= w.to.size.atMost(pipelineRows) {
 		err = w.flush(ctx)
 	}
 	return -1, err
@@ -71,7 +72,8 @@ func (s *statementSize) observe(rows int, err error) error {
 // committed lets the limit grow again, because a lock may have caused the timeout.
 func (s *statementSize) committed() {
 	const unlimited = 1 << 24
-	if s.commits++; s.commits >= calmCommits {
+	s.commits++
+	if s.commits >= calmCommits {
 		*s = statementSize{limit: min(2*s.limit, unlimited)}
 	}
 }

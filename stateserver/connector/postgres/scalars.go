@@ -29,7 +29,8 @@ func typeOf(kind rows.Kind, modifier int) rows.Type {
 			t.Precision, t.Scale = precision, scale
 		}
 	case rows.Time, rows.Timestamp, rows.Instant:
-		if t.Precision = modifier; modifier < 0 {
+		t.Precision = modifier
+		if modifier < 0 {
 			t.Precision = microseconds
 		}
 	}

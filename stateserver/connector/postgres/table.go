@@ -91,7 +91,8 @@ func describe(ctx context.Context, db *connection, c config) (*table, error) {
 	row := r.Rows[0]
 	t := &table{oid: string(row[0]), name: string(row[1]), rowSecurity: isTrue(row[2]), rules: isTrue(row[7])}
 	allowed, _ := strconv.Atoi(string(row[6])) // the server sends a number
-	if t.view = allowed&canInsert != 0 && (len(c.Key) == 0 || allowed&canUpdate != 0 && allowed&canDelete != 0); !t.view && !isTrue(row[5]) {
+	t.view = allowed&canInsert != 0 && (len(c.Key) == 0 || allowed&canUpdate != 0 && allowed&canDelete != 0)
+	if !t.view && !isTrue(row[5]) {
 		return nil, publish.Misfit(c.table, "%s is a view that is not updatable, a foreign table or another relation that the sink cannot write to; "+
 			"name an ordinary or partitioned table", t.name)
 	}
@@ -139,7 +140,8 @@ func (t *table) findKey(ctx context.Context, db *connection, c config) error {
 		}
 		t.key = append(t.key, i)
 	}
-	if t.noArbiter = t.view; t.view {
+	t.noArbiter = t.view
+	if t.view {
 		return nil
 	}
 	r := db.query(ctx, uniqueIndexesQuery, t.oid)

@@ -228,7 +228,8 @@ func (c column) arrayEncoder(conv *rows.Converter, element encoder) encoder {
 		dst = append(dst, '{')
 		s, separator := rows.Elements(v), ""
 		for ; err == nil && s.Next(); separator = delimiter {
-			if dst = append(dst, separator...); nests && s.Value[0] == '[' {
+			dst = append(dst, separator...)
+			if nests && s.Value[0] == '[' {
 				dst, err = array(dst, s.Value)
 			} else {
 				dst, err = quoted(dst, s.Value)

@@ -67,7 +67,8 @@ func write(ctx context.Context, to *target, out *publish.Output, l *ledger) erro
 // writeOutput writes all rows. It may be called again after a rollback.
 func (w *writer) writeOutput(ctx context.Context) error {
 	w.out.ForgetRejections()
-	if w.converter.Dropped = 0; len(w.key) > 0 && w.ordering == anyOrder && w.culprits == nil {
+	w.converter.Dropped = 0
+	if len(w.key) > 0 && w.ordering == anyOrder && w.culprits == nil {
 		if done, err := w.tryFolded(ctx); done || err != nil {
 			return err
 		}
@@ -124,10 +125,12 @@ func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 			if err != nil {
 				return err
 			}
-			if f.add(c); f.memory() < limit {
+			f.add(c)
+			if f.memory() < limit {
 				return nil
 			}
-			if f.compact(); f.memory() > limit/2 {
+			f.compact()
+			if f.memory() > limit/2 {
 				err, f = w.executeFolded(ctx, f), w.newFolding()
 				w.reset()
 			}
@@ -166,7 +169,8 @@ func (w *writer) writeChunks(ctx context.Context, records func(context.Context, 
 		} else if rejection, ok := errors.AsType[*rows.Rejection](err); ok {
 			err = w.reject(ctx, r, rejection.Error())
 		}
-		if size += len(r.Key) + len(r.Value) + overhead; err == nil && size+len(w.text) >= limit {
+		size += len(r.Key) + len(r.Value) + overhead
+		if err == nil && size+len(w.text) >= limit {
 			err = w.applyChunk(ctx, chunk)
 			chunk, size = chunk[:0], 0
 			w.reset()

@@ -109,7 +109,8 @@ func compare(t testing.TB, servers string, want [][]string, topics ...string) (l
 				t.Errorf("nobody put out %q", v)
 				continue
 			}
-			if seen[v]++; seen[v] == 2 {
+			seen[v]++
+			if seen[v] == 2 {
 				twice = append(twice, v)
 			}
 			if p.at < last[p.sink] {

@@ -242,7 +242,8 @@ func (p Place) unknownField(t *testing.T) {
 	p.Spec.Properties["unknown-fields"] = "ignore"
 	p.Publish(t)
 	p.AwaitPublished(t, 1)
-	if p.expect(t, 1); p.Dropped.Load() != 1 {
+	p.expect(t, 1)
+	if p.Dropped.Load() != 1 {
 		t.Errorf("%d dropped fields were counted, want 1", p.Dropped.Load())
 	}
 }

@@ -96,7 +96,8 @@ func summaryOf[T any](all []T, number func(T) uint64) object {
 	}
 	slices.Sort(numbers)
 	for name, permille := range map[string]int{"p50": 500, "p90": 900, "p95": 950, "p99": 990, "p999": 999} {
-		if o[name] = "NaN"; len(numbers) > 0 {
+		o[name] = "NaN"
+		if len(numbers) > 0 {
 			o[name] = numbers[(len(numbers)*permille+999)/1000-1]
 		}
 	}
@@ -132,7 +133,8 @@ func (a *API) checkpoints(r *http.Request, j *job) (any, error) {
 		state, _ := checkpointState(c)
 		kind := strings.ToLower(state)
 		if state == completed {
-			if done = append(done, c); isSavepoint(c) {
+			done = append(done, c)
+			if isSavepoint(c) {
 				kind = "savepoint"
 			}
 		}

@@ -55,7 +55,8 @@ func (v *vertex) head() *holdfastv1.Operator { return v.Operators[0] }
 func (v *vertex) name() string {
 	names := make([]string, len(v.Operators))
 	for i, o := range v.Operators {
-		if names[i] = o.Name; o.Name == "" {
+		names[i] = o.Name
+		if o.Name == "" {
 			names[i] = o.Uid
 		}
 	}

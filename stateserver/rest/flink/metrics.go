@@ -143,7 +143,8 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 		wanted = known
 	}
 	for i, name := range wanted {
-		if wanted[i] = strings.ToLower(name); aggregations[wanted[i]] == nil {
+		wanted[i] = strings.ToLower(name)
+		if aggregations[wanted[i]] == nil {
 			return nil, invalid("agg has %q, but accepts only %s", shown(name), strings.Join(known, ", "))
 		}
 	}

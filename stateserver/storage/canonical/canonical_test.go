@@ -232,7 +232,8 @@ type failing struct{ left int }
 var errFull = errors.New("full")
 
 func (f *failing) Write(p []byte) (int, error) {
-	if f.left -= len(p); f.left < 0 {
+	f.left -= len(p)
+	if f.left < 0 {
 		return 0, errFull
 	}
 	return len(p), nil

@@ -61,7 +61,8 @@ func (it *Iterator) load() bool {
 	it.lastKey, it.lastGroup = append(it.lastKey[:0], it.key...), it.keyGroup
 	it.checked = it.buf != nil
 	it.buf = slices.Grow(it.buf[:0], int(b.length))[:b.length]
-	if it.err = it.c.fill(it.buf, int64(b.offset)); it.err != nil {
+	it.err = it.c.fill(it.buf, int64(b.offset))
+	if it.err != nil {
 		return false
 	}
 	if !blockIsWhole(it.buf, b) {

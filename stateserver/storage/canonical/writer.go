@@ -77,7 +77,8 @@ func (c *Writer) Add(state int, keyGroup uint32, key, value []byte) error {
 	}
 	size := len(key) + len(value) + 3*binary.MaxVarintLen32
 	if c.open.entries > 0 && (uint32(state) != c.open.state || len(c.buf)+size > blockSize) {
-		if c.flush(); c.err != nil {
+		c.flush()
+		if c.err != nil {
 			return c.err
 		}
 	}

@@ -153,7 +153,8 @@ func (r *versionReader) Read(p []byte) (int, error) {
 	if err := r.check(); err != nil {
 		return 0, err
 	}
-	if r.offset += int64(n); errors.Is(err, io.EOF) {
+	r.offset += int64(n)
+	if errors.Is(err, io.EOF) {
 		return n, io.EOF
 	}
 	return n, r.d.wrap("read", r.want.Name, err)

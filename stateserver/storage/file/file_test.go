@@ -225,7 +225,8 @@ type ending struct {
 }
 
 func (e *ending) Err() error {
-	if e.asks--; e.asks < 0 {
+	e.asks--
+	if e.asks < 0 {
 		return context.Canceled
 	}
 	return nil

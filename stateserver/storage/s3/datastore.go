@@ -148,7 +148,8 @@ func (s *stager) Write(p []byte) (written int, err error) {
 		n, err = s.buffer.WriteAt(piece, s.size)
 		s.hash.Write(piece[:n])
 		written += n
-		if s.size += int64(n); err == nil && s.size == partSize {
+		s.size += int64(n)
+		if err == nil && s.size == partSize {
 			err = s.upload()
 		}
 	}

@@ -283,7 +283,8 @@ func list(t *testing.T, _ Config, s storage.Storage) {
 	n := 0
 	for _, err := range s.List(t.Context(), "many") {
 		require.NoError(t, err)
-		if n++; n == 2 {
+		n++
+		if n == 2 {
 			break
 		}
 	}

@@ -51,8 +51,11 @@ func NewSource(src *kafka.Source, f format.Format, options ...Option) source.Sou
 	}
 	if src.ForNodes() != nil {
 		s.err = errors.New("decoding.NewSource reads in the program, so its source must have neither OnNodes nor WithFormat")
-	} else if s.format, s.err = messageformat.ForSource(f); s.err == nil {
-		_, s.err = s.env.Resolve(f)
+	} else {
+		s.format, s.err = messageformat.ForSource(f)
+		if s.err == nil {
+			_, s.err = s.env.Resolve(f)
+		}
 	}
 	return s
 }

@@ -66,7 +66,8 @@ func (c *client) take(ctx context.Context, conn *grpc.ClientConn, jobID string, 
 	for err == nil && c.assign == nil {
 		var m *holdfastv1.HostMessage
 		m, err = c.stream.Recv()
-		if c.assign = m.GetAssign(); m.GetDiscoverSplits() != nil {
+		c.assign = m.GetAssign()
+		if m.GetDiscoverSplits() != nil {
 			found := &holdfastv1.SplitsFound{OperatorUid: sourceUID}
 			for i := range splits {
 				found.Splits = append(found.Splits, &holdfastv1.Split{Topic: topic, Partition: uint32(i), StartOffset: proto.Int64(0)})

@@ -48,7 +48,8 @@ func (p *pairs) FlatMap(record string, out holdfast.Collector[string]) error {
 		return err
 	}
 	out.Collect("(" + record + "," + strconv.FormatInt(n+1, 10) + ")")
-	if p.seen++; p.seen == p.block {
+	p.seen++
+	if p.seen == p.block {
 		p.seen = 0
 		return p.all.add(p.block)
 	}

@@ -108,7 +108,8 @@ func counted(call *simplev1.Call) *simplev1.Changes {
 	rest, lengths := call.GetStates()[0].GetData(), call.GetStates()[0].GetLengths()
 	keys, counts := make([]uint32, len(lengths)), make([]byte, size*len(lengths))
 	for i, length := range lengths {
-		if keys[i], lengths[i] = uint32(i), size; length > 0 {
+		keys[i], lengths[i] = uint32(i), size
+		if length > 0 {
 			rest = rest[copy(counts[size*i:], rest[:size]):]
 		}
 	}

@@ -33,7 +33,8 @@ func (a *alarm) ProcessElement(_, _ int64, _ holdfast.Collector[string]) error {
 	if err := a.timers.RegisterEventTimeTimer(timersAt); err != nil {
 		return err
 	}
-	if a.set++; a.set < a.all {
+	a.set++
+	if a.set < a.all {
 		return nil
 	}
 	return a.span.begin()

@@ -69,7 +69,8 @@ func (a *Commands) printBackups(list *holdfastv1.ListBackupsResponse) error {
 	for _, b := range list.Backups {
 		x, written := backupView{b.Path, b.TimeMs, b.Bytes, []backupSavepointView{}}, 0
 		for _, s := range b.Savepoints {
-			if x.Savepoints = append(x.Savepoints, backupSavepointView{s.Job, s.Path, s.Error}); s.Path != "" {
+			x.Savepoints = append(x.Savepoints, backupSavepointView{s.Job, s.Path, s.Error})
+			if s.Path != "" {
 				written++
 			}
 		}

@@ -61,7 +61,8 @@ func viewChains(g jobview.Graph, keyTypes map[string]string) (out []flowView) {
 	for _, c := range g {
 		if f := viewFlow(c.Flow, c.Busiest, keyTypes[c.UID()]); f != nil {
 			v := flowView{OperatorUID: c.UID(), subtaskFlowView: *f}
-			if v.HeldBackBy = c.HeldBackBy; c.Busiest != nil {
+			v.HeldBackBy = c.HeldBackBy
+			if c.Busiest != nil {
 				v.SlowestSubtask = &c.Busiest.Index
 			}
 			out = append(out, v)

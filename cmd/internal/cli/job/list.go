@@ -101,7 +101,8 @@ func (a *Commands) lookAtJobs(ctx context.Context, c *connect.Cluster, f listFla
 	var list []listedJob
 	for _, s := range summaries {
 		j := listedJob{Job: view.JobOf(s), ended: jobs.Ended(s.GetStatus())}
-		if j.shown, j.restarts = j.Status, j.Restarts; a.Format == render.FormatTable || len(f.statuses) > 0 {
+		j.shown, j.restarts = j.Status, j.Restarts
+		if a.Format == render.FormatTable || len(f.statuses) > 0 {
 			j.lookCloser(ctx, c)
 		}
 		if len(f.statuses) == 0 || slices.Contains(f.statuses, j.shown) || slices.Contains(f.statuses, j.Status) {
@@ -124,7 +125,8 @@ func (j *listedJob) lookCloser(ctx context.Context, c *connect.Cluster) {
 	if err != nil {
 		return // the summary is right, too
 	}
-	if j.restarts = jobs.Restarts(d); jobs.Waits(d) {
+	j.restarts = jobs.Restarts(d)
+	if jobs.Waits(d) {
 		j.shown = statusWaiting
 	}
 	if why := view.ErrorOf(d.GetReason()); why != nil && j.Status == "SUSPENDED" {

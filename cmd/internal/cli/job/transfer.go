@@ -35,7 +35,8 @@ func (a *Commands) writeTransfers(w io.Writer, subtasks []subtaskView) {
 		if t == nil {
 			continue
 		}
-		if n++; n > shownTransfers {
+		n++
+		if n > shownTransfers {
 			continue
 		}
 		label, checkpoint, done := "restoring", s.RestoredCheckpoint, bytesize.Format(t.Bytes)

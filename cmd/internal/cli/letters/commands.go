@@ -111,7 +111,8 @@ type tally struct {
 func newTally() tally { return tally{map[deadletters.Status]int{}, map[string]int{}} }
 
 func (t tally) add(l deadletters.Letter) {
-	if t.statuses[l.Status]++; l.Reason != "" {
+	t.statuses[l.Status]++
+	if l.Reason != "" {
 		t.reasons[fmt.Sprintf("%s: %s", l.Status, l.Reason)]++
 	}
 }

@@ -65,7 +65,8 @@ would do with it. -o json prints all letters in full, one on each line.`,
 		t := render.Table{Header: []string{"RECORD", "STATUS", "OPERATOR", "ERROR", "KEY", "VALUE"}, Spare: []string{"KEY"}}
 		counts, omitted := newTally(), 0
 		err := job.Each(ctx, func(l deadletters.Letter) error {
-			switch counts.add(l); {
+			counts.add(l)
+			switch {
 			case (l.Status == deadletters.Replayed || l.Status == deadletters.Obsolete) && !*all:
 			case a.Format == render.FormatJSON:
 				return render.JSONLine(a.Stdout, viewOf(l))
@@ -96,7 +97,8 @@ func rowOf(l deadletters.Letter) []string {
 		row[0] = origin.String()
 	}
 	for i, text := range row {
-		if row[i] = cmp.Or(values.Text(text), "-"); i > 0 && utf8.RuneCountInString(row[i]) > cellLength {
+		row[i] = cmp.Or(values.Text(text), "-")
+		if i > 0 && utf8.RuneCountInString(row[i]) > cellLength {
 			row[i] = fmt.Sprintf("%.*s...", cellLength-3, row[i])
 		}
 	}

@@ -62,7 +62,8 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 		return err
 	}
 	f.release.fresh = false // the state is gone, and a process that restarts must not drop the new one
-	if base.Env = localDefaults(c); a.Format != render.FormatJSON {
+	base.Env = localDefaults(c)
+	if a.Format != render.FormatJSON {
 		base.Stdout, base.Stderr = a.Stdout, a.Stderr
 	}
 	ctx, stopKeeping := a.keepNode(ctx, c, binary)
@@ -101,7 +102,8 @@ func (a *Commands) restartNode(ctx context.Context, c *nodes.Cluster, binary str
 		if n.Running() {
 			continue
 		}
-		if deaths++; deaths > nodeRestarts {
+		deaths++
+		if deaths > nodeRestarts {
 			return exit.Errorf(exit.Failure, "the private node has died %d times; its log is %s. The same command continues the job", deaths, n.Log())
 		}
 		a.Note("the private node has died, and starts again; its log is %s", n.Log())

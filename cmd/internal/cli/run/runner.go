@@ -181,7 +181,8 @@ func (r *runner) look(ctx context.Context) bool {
 	}
 	r.warn(job)
 	if !r.localSince.IsZero() && r.failure == nil && !r.ended {
-		if r.failure = repeatedFailure(job, r.localSince); r.failure != nil {
+		r.failure = repeatedFailure(job, r.localSince)
+		if r.failure != nil {
 			r.stopAll()
 		}
 	}

@@ -68,7 +68,8 @@ func readOutput(ctx context.Context, c *connect.Cluster, name string, r *holdfas
 	if len(sinks) > 1 {
 		return nil, exit.Errorf(exit.Usage, "the sink %s has several subtasks; name one, such as %s", name, sinks[0].Name())
 	}
-	if r.SinkId = sinks[0].ID; r.Checkpoint == 0 {
+	r.SinkId = sinks[0].ID
+	if r.Checkpoint == 0 {
 		if r.Checkpoint, err = stoppedAt(&sinks[0]); err != nil {
 			return nil, err
 		}

@@ -172,7 +172,8 @@ func (d *differ) key(ref stateRef, decoders [2]*values.Decoder, entries [2]*hold
 		}
 		key = decoders[i].Entry(e, false)
 		d.undecoded.add(key)
-		if shown[i] = key.Value; key.Timer != nil {
+		shown[i] = key.Value
+		if key.Timer != nil {
 			shown[i] = strings.TrimSpace(key.At() + " " + values.Text(key.Name))
 		}
 	}

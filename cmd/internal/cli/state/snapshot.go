@@ -165,14 +165,16 @@ func (s *scanner) job(ctx context.Context, c *connect.Cluster, job string) error
 				return err
 			}
 		}
-		if request.PageToken = answer.GetNextPageToken(); len(request.PageToken) == 0 {
+		request.PageToken = answer.GetNextPageToken()
+		if len(request.PageToken) == 0 {
 			return nil
 		}
 	}
 }
 
 func (s *scanner) print(e values.Entry) error {
-	if s.printed++; s.printed%4096 == 0 {
+	s.printed++
+	if s.printed%4096 == 0 {
 		s.progress.Set(fmt.Sprintf("reading the state: %d keys so far", s.printed))
 	}
 	if s.app.Format == render.FormatJSON {

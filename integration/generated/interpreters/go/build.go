@@ -43,7 +43,8 @@ func (b *builder) build(env *holdfast.StreamExecutionEnvironment) *holdfast.Data
 		for _, id := range n.In {
 			in = append(in, streams[id])
 		}
-		if streams[n.ID] = b.node(n, in); n.Observed {
+		streams[n.ID] = b.node(n, in)
+		if n.Observed {
 			b.observe(n.ID, streams[n.ID])
 		}
 	}

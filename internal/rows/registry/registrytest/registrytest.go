@@ -121,7 +121,8 @@ func (r *Registry) handle(pattern string, errorCode int, find func(request *http
 
 func posted(request *http.Request) (s schema) {
 	_ = json.NewDecoder(request.Body).Decode(&s) // an invalid body is an empty schema, which no client accepts back
-	if s.Type = cmp.Or(s.Type, "AVRO"); len(s.References) == 0 {
+	s.Type = cmp.Or(s.Type, "AVRO")
+	if len(s.References) == 0 {
 		s.References = nil
 	}
 	return s

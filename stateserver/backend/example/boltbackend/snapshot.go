@@ -56,7 +56,8 @@ func (sn *snapshot) writeTo(ctx context.Context, w io.Writer) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	n := 0
 	err := bucketOf(sn.tx).ForEach(func(k, v []byte) error {
-		if n++; n%1024 == 0 && ctx.Err() != nil {
+		n++
+		if n%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
 		for _, b := range [][]byte{k, v} {

@@ -46,7 +46,8 @@ func parse(spec connector.Spec, env *connector.Env) (c config, err error) {
 	if err != nil {
 		return c, err
 	}
-	if c.url = dir.String(); strings.Contains(dir.Path+"/", "/"+storage.PrivateDir+"/") {
+	c.url = dir.String()
+	if strings.Contains(dir.Path+"/", "/"+storage.PrivateDir+"/") {
 		return c, fmt.Errorf("%s is where another sink keeps its commits; choose another directory", dir)
 	}
 	if c.format, err = fileformat.ForSink(spec.Properties, &c.Settings); err != nil {
@@ -146,7 +147,8 @@ func withoutPartitions(url string, e *storage.Error, err error) error {
 		return err
 	}
 	hidden := *e
-	if hidden.URL = url + "/..."; !strings.Contains(path.Base(name), "=") {
+	hidden.URL = url + "/..."
+	if !strings.Contains(path.Base(name), "=") {
 		hidden.URL += "/" + path.Base(name)
 	}
 	if errno, ok := errors.AsType[syscall.Errno](e.Err); ok {

@@ -159,10 +159,12 @@ func (s *staging) write(ctx context.Context, p *partition, r publish.Row) (err e
 		return s.failed(ctx, r, err)
 	}
 	p.rows++
-	if s.unchecked += int64(len(r.Value)); s.unchecked < min(checkEvery, int64(s.FileSize)/4) {
+	s.unchecked += int64(len(r.Value))
+	if s.unchecked < min(checkEvery, int64(s.FileSize)/4) {
 		return nil
 	}
-	if s.unchecked = 0; p.writer.Size() > 2*int64(s.FileSize) { // one checkpoint can fill many files
+	s.unchecked = 0
+	if p.writer.Size() > 2*int64(s.FileSize) { // one checkpoint can fill many files
 		return s.closeFile(ctx, p)
 	}
 	return s.limitMemory()
@@ -174,7 +176,8 @@ func (s *staging) limitMemory() error {
 	var largest rows.Writer
 	for _, p := range s.writing {
 		n := p.writer.Buffered()
-		if total += n; n > most {
+		total += n
+		if n > most {
 			most, largest = n, p.writer
 		}
 	}

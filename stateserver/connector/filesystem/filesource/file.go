@@ -111,7 +111,8 @@ func (c *content) request(p []byte, offset int64) error {
 
 func (c *content) fill(p []byte) error {
 	n, err := io.ReadFull(c.body, p)
-	if c.offset += int64(n); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	c.offset += int64(n)
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the store sent fewer bytes than the file has")
 	}
 	return err

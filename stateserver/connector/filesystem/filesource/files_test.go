@@ -92,7 +92,8 @@ func TestPoll_WaitsForAFileThatGrows(t *testing.T) {
 		t.Fatalf("got %d records and the notices %s while the file grows", b.Len(), r.notices)
 	}
 	r.now = r.now.Add(time.Minute)
-	if poll(); b.Len() != 1 || string(b.Value(0)) != `"`+text+`"` {
+	poll()
+	if b.Len() != 1 || string(b.Value(0)) != `"`+text+`"` {
 		t.Errorf("got %d records, want the whole number", b.Len())
 	}
 }

@@ -76,7 +76,8 @@ func (r *reader) forgetMissing(found map[fileID]*file, room int) {
 		if found[id] != nil {
 			continue
 		}
-		if missing = append(missing, id); f.missingSince == 0 {
+		missing = append(missing, id)
+		if f.missingSince == 0 {
 			r.finished.set(id, finished{f.version, today})
 		}
 	}
@@ -100,7 +101,8 @@ func (r *reader) enqueue(found map[fileID]*file) {
 			continue
 		}
 		version := uint16(hash(f.Version))
-		if r.finished.set(id, finished{version: version}); version != was.version {
+		r.finished.set(id, finished{version: version})
+		if version != was.version {
 			changed = append(changed, f.url)
 		}
 	}
@@ -115,7 +117,8 @@ func (r *reader) enqueue(found map[fileID]*file) {
 func (r *reader) updateEnds(took time.Duration) {
 	ends := slices.Clone(r.offsets)
 	for _, f := range r.queue {
-		if ends[r.splitOf(f.id)] += f.Size; r.cursors[f.id] != nil {
+		ends[r.splitOf(f.id)] += f.Size
+		if r.cursors[f.id] != nil {
 			ends[r.splitOf(f.id)] -= min(r.cursors[f.id].Bytes, f.Size)
 		}
 	}

@@ -37,7 +37,8 @@ func parsePath(url string, env *connector.Env) (path, error) {
 		if err != nil {
 			return p, err
 		}
-		if p.dir = dir.String(); !strings.Contains(url[at:], "**") {
+		p.dir = dir.String()
+		if !strings.Contains(url[at:], "**") {
 			p.depth = strings.Count(url[at:], "/") + 1
 		}
 		p.pattern, err = regexp.Compile("(?s)^" + wildcards.Replace(regexp.QuoteMeta(url[at:])) + "$")

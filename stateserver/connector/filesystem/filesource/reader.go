@@ -153,7 +153,8 @@ func (r *reader) open(ctx context.Context, f *file) error {
 	}
 	r.content = &content{ctx: ctx, store: store, file: f.DataFile}
 	c := cmp.Or(r.cursors[f.id], &cursor{ID: f.id, URL: f.url, Version: f.Version})
-	if r.cursors[f.id] = c; c.Version != f.Version {
+	r.cursors[f.id] = c
+	if c.Version != f.Version {
 		return storage.ErrChanged
 	}
 	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size, EventTime: r.EventTime, Memory: r.decoding, TempDir: f.env.TempDir}
@@ -195,7 +196,8 @@ func (r *reader) warnOnce(f *file) {
 
 // postpone notes that a file has changed before any of it was read, and reports a file that keeps changing.
 func (r *reader) postpone(f *file) {
-	if r.changes[f.id]++; r.changes[f.id] == patientChanges {
+	r.changes[f.id]++
+	if r.changes[f.id] == patientChanges {
 		r.options.Notice("file-growing", fmt.Sprintf("%s keeps changing, and is read only once it has been unchanged for %s", f.url, r.Settle))
 	}
 }
@@ -216,7 +218,8 @@ func (r *reader) read(f *file, b *source.Batch, limit int) error {
 			e.TimestampMillis, err = r.converter.EventTime(e.Value, r.EventTime)
 		}
 		at := r.rows.Place()
-		if e.Offset = at.Number; b.Len() == 0 {
+		e.Offset = at.Number
+		if b.Len() == 0 {
 			b.SetFile(source.File{URL: f.url, Rows: at.Unit == "row"})
 			c.Position = r.rows.AppendPosition(c.Position[:0]) // from now on, a change of the file is a gap
 		}
@@ -267,7 +270,8 @@ func (r *reader) leave(f *file, cause error) (err error) {
 		return err
 	}
 	r.logInferred(f)
-	if r.advance(f, f.Size); done {
+	r.advance(f, f.Size)
+	if done {
 		r.finished.set(f.id, finished{version: uint16(hash(f.Version))})
 		delete(r.changes, f.id)
 	}

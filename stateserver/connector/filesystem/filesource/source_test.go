@@ -77,7 +77,8 @@ func (r *rig) attempt(path string, n int) (string, error) {
 	var lines []string
 	for len(lines) < n && err == nil {
 		var b source.Batch
-		if err = opened.Poll(r.t.Context(), &b, 1); b.Len() > 0 {
+		err = opened.Poll(r.t.Context(), &b, 1)
+		if b.Len() > 0 {
 			lines = append(lines, strings.Trim(string(b.Value(0)), `"`))
 		}
 	}

@@ -41,7 +41,8 @@ type finishedFiles struct {
 
 func (s *finishedFiles) set(id fileID, f finished) {
 	old, known := s.byID[id]
-	switch s.byID[id] = f; {
+	s.byID[id] = f
+	switch {
 	case known && old != f:
 		s.encoded = nil
 	case !known && s.encoded != nil:

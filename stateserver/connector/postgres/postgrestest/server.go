@@ -45,7 +45,8 @@ func Start(t testing.TB, settings ...string) *Server {
 	s := &Server{Address: testport.Free(t, 1)[0], t: t, dir: dir, settings: append([]string{"fsync=off"}, settings...)}
 	s.own(dir)
 	initdb := s.run("initdb", "--pgdata=data", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync")
-	if <-initdb.Done(); initdb.ExitCode() != 0 {
+	<-initdb.Done()
+	if initdb.ExitCode() != 0 {
 		t.Fatalf("initdb failed: %s", s.Log())
 	}
 	s.WriteFile("data/pg_hba.conf", "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")

@@ -60,7 +60,8 @@ func (r *Reader) run() {
 // due returns the questions that may be asked now, and how long until there may be others, 0 for
 // never. The caller holds mu.
 func (r *Reader) due(busy map[int32]bool) (due []*question, wait time.Duration) {
-	if r.fit(); r.heldBytes >= r.scaled(r.options.HeldBytes) {
+	r.fit()
+	if r.heldBytes >= r.scaled(r.options.HeldBytes) {
 		return nil, 0
 	}
 	now := time.Now()

@@ -40,7 +40,8 @@ func (r *Reader) pollBytes(maxBytes int) int {
 		return maxBytes
 	}
 	if r.current == nil || r.current.records.left == 0 {
-		if r.unpack.shrink(); r.current != nil {
+		r.unpack.shrink()
+		if r.current != nil {
 			r.current.records.data = nil
 		}
 	}

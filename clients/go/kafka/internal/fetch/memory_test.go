@@ -37,7 +37,8 @@ func TestReader_AsksForLessOnASmallNode(t *testing.T) {
 			r.write(partition, 500)
 		}
 		r.openOnNode(limit, 0, 1, 2)
-		if r.reads(500, 500, 500); asked.Load() < want[0] || asked.Load() > want[1] {
+		r.reads(500, 500, 500)
+		if asked.Load() < want[0] || asked.Load() > want[1] {
 			t.Errorf("with a budget of %d bytes it asks for %d, want %v", limit, asked.Load(), want)
 		}
 	}
@@ -63,7 +64,8 @@ func TestReader_AwaitsTheMemoryOfALargeBatch(t *testing.T) {
 		t.Error("the record has changed, or its memory is not charged")
 	}
 	r.batch.Reset()
-	if require.NoError(t, r.poll()); memory.HoldsRecord() {
+	require.NoError(t, r.poll())
+	if memory.HoldsRecord() {
 		t.Error("an idle reader holds the memory of a large batch")
 	}
 }

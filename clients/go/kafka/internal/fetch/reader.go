@@ -168,7 +168,8 @@ func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 	maxBytes = r.pollBytes(maxBytes)
 	for b.Len() < most && b.Bytes() < maxBytes && ctx.Err() == nil {
 		if r.current == nil {
-			if r.current = r.next(ctx, b.Len() == 0); r.current == nil {
+			r.current = r.next(ctx, b.Len() == 0)
+			if r.current == nil {
 				return nil
 			}
 		}
@@ -297,7 +298,8 @@ func (r *Reader) take(a *answer, b *source.Batch, most, room int) (more bool, er
 	for i := range rows[:n] {
 		rows[i].Split = p.index
 	}
-	if r.given += n; n > 0 {
+	r.given += n
+	if n > 0 {
 		b.AppendRecords(a.records.data[begin:a.records.at], rows[:n])
 		p.advance(rows[n-1].Offset+1, a.records.leaderEpoch)
 	}

@@ -68,7 +68,8 @@ func (r *Reader) unanswered(q *question) {
 		}
 		p.leader = -1
 		// For leaders the client itself has asked every broker, more than once.
-		if p.pause(); !told && (p.failures > patient || q.node < 0) {
+		p.pause()
+		if !told && (p.failures > patient || q.node < 0) {
 			r.report(p, q.err)
 			told = true
 		}
@@ -155,7 +156,8 @@ const patient = 5
 // itself is told only if it does not.
 func (r *Reader) trouble(p *partition, err error) {
 	p.leader = -1
-	if p.pause(); p.failures > patient || !passes(err) {
+	p.pause()
+	if p.failures > patient || !passes(err) {
 		r.report(p, err)
 		return
 	}

@@ -31,7 +31,8 @@ func TestLead_OldNewsAndNewTopics(t *testing.T) {
 		{"another topic", leads(2, 4, 0), -1},
 	} {
 		c.q.parts = []*partition{p}
-		if r.answered(c.q); p.leader != c.want {
+		r.answered(c.q)
+		if p.leader != c.want {
 			t.Errorf("%s: the leader is %d, want %d", c.what, p.leader, c.want)
 		}
 	}
@@ -46,7 +47,8 @@ func TestLead_AnotherCluster(t *testing.T) {
 		q := leads(0, 1, 5)
 		q.leaders.ClusterID = &cluster
 		q.parts = []*partition{p}
-		if r.answered(q); p.leader >= 0 != (cluster == "one") {
+		r.answered(q)
+		if p.leader >= 0 != (cluster == "one") {
 			t.Errorf("cluster %s: the leader is %d", cluster, p.leader)
 		}
 	}
@@ -63,11 +65,13 @@ func TestFetched_TruncationIsAskedOfTheLeader(t *testing.T) {
 	p.follow(2)
 	cut := kmsg.NewFetchResponseTopicPartition()
 	cut.DivergingEpoch.Epoch, cut.DivergingEpoch.EndOffset = 2, 7
-	if r.fetched(p, &cut); p.replica != -1 || p.epoch != 3 || len(r.arrived) > 0 {
+	r.fetched(p, &cut)
+	if p.replica != -1 || p.epoch != 3 || len(r.arrived) > 0 {
 		t.Errorf("after the replica's answer broker %d is asked next, with the epoch %d, and %d answers wait", p.replica, p.epoch, len(r.arrived))
 	}
 	var truncated *TruncatedError
-	if r.fetched(p, &cut); len(r.arrived) != 1 || !errors.As(r.arrived[0].err, &truncated) || truncated.EndOffset != 7 {
+	r.fetched(p, &cut)
+	if len(r.arrived) != 1 || !errors.As(r.arrived[0].err, &truncated) || truncated.EndOffset != 7 {
 		t.Errorf("after the leader's answer there is %v", r.arrived)
 	}
 }
