@@ -453,6 +453,7 @@ verify: needs-test check-proto proto-breaking check-alerts lint test-python lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
 	$(TOOLS)/golangci-lint run ./...
 	cd $(LIBRDKAFKA) && CGO_ENABLED=1 $(CURDIR)/$(TOOLS)/golangci-lint run ./...
+	git ls-files -z '*.go' | xargs -0 go run ./scripts/statements --
 	scripts/planted.sh check
 	scripts/figures.py --check
 	scripts/modules.sh
@@ -514,6 +515,7 @@ fix-fmt: $(TOOLS)/golangci-lint ## format the Go code
 .PHONY: fix-lint
 fix-lint: $(TOOLS)/golangci-lint ## what the linters can repair themselves
 	$(TOOLS)/golangci-lint run --fix ./...
+	git ls-files -z '*.go' | xargs -0 go run ./scripts/statements -fix
 
 .PHONY: fix-proto
 fix-proto: proto ## the same as proto

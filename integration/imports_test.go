@@ -45,6 +45,7 @@ var mayImport = map[string][]string{
 	"integration": {"proto", "keyedstate", "coordinator", "raftstore", "stateserver", "clients", "cmd"},
 	"examples":    {"clients"},
 	"compat":      {"proto", "clients"},
+	"scripts":     {},
 }
 
 // engineDir holds the Go engine, which the Go client and the node share. Unlike the rest of internal/, it may import
