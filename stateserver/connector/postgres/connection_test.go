@@ -47,6 +47,7 @@ func TestProbe_NamesTheRemedy(t *testing.T) {
 	}
 	probe("CREATE TABLE IF NOT EXISTS holdfast_markers", "t", "username", "guest")
 	probe("<nil>", "public.t", "key", "n")
+	probe("<nil>", `public."t"`, "key", "n")
 	probe("<nil>", "T", "key", "N") // as in SQL
 	probe("GRANT INSERT ON public.closed", "closed")
 	probe(`CREATE UNIQUE INDEX ON public.t ("id")`, "t", "key", "id")

@@ -4,6 +4,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"time"
 
@@ -55,8 +56,14 @@ func parse(spec connector.Spec) (c config, err error) {
 	return c, err
 }
 
+// sqlName matches a table, or a schema and a table, written as in SQL.
+var sqlName = regexp.MustCompile(`^("([^"]|"")+"|[A-Za-z_]\w*)(\.("([^"]|"")+"|[A-Za-z_]\w*))?$`)
+
 // tableNames returns the table's name as one identifier, and as schema.table.
 func (c config) tableNames() (literal, qualified string) {
+	if strings.Contains(c.table, `"`) && sqlName.MatchString(c.table) {
+		return quote(c.table), c.table
+	}
 	return quote(c.table), strings.Replace(quote(c.table), ".", `"."`, 1)
 }
 
