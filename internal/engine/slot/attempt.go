@@ -29,7 +29,7 @@ type attempt struct {
 	// endAfter is the checkpoint after whose barrier the input ended.
 	endAfter uint64
 
-	// The host: what is sent to it, and its messages that wait for the end of the current record.
+	// These fields hold the link to the host, and the host's messages that wait for the end of the current record.
 	link     uplink
 	deferred []event
 
@@ -59,7 +59,8 @@ type attempt struct {
 	task     Task
 	restored []*holdfastv1.OperatorState
 	user     userContext
-	// userCode tells a panic of user code from one of this package; inRecords is set while user code has records.
+	// userCode is set while user code runs, to tell its panics from those of this package. inRecords is set while that code processes
+	// records.
 	userCode, inRecords bool
 	// stopped is why the current record cannot end as it should.
 	stopped error
@@ -80,7 +81,7 @@ type attempt struct {
 	published published
 }
 
-// phase is how far the life of an attempt has come.
+// phase is a stage in the life of an attempt.
 type phase uint8
 
 const (
@@ -236,7 +237,7 @@ func (a *attempt) stop() {
 	}
 }
 
-// loop waits for what comes next: a message, a batch, or the time to flush.
+// loop waits for the next message, batch or flush, and handles it.
 func (a *attempt) loop(ctx context.Context) error {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -297,8 +298,7 @@ func (a *attempt) batches() chan *polled {
 	return a.poller.full
 }
 
-// throttled: no further record may be processed, or may change anything before
-// some of what changed has left.
+// throttled reports whether the next record has to wait, for the first watermark or until some changes and output have been sent.
 func (a *attempt) throttled() bool { return a.time.holdsRecords() || a.holdsBack() }
 
 // holdsBack is throttled for timers, which may fire where records wait for the time.
@@ -332,7 +332,7 @@ func (a *attempt) fail(ctx context.Context, f *failure) {
 	}
 }
 
-// drain gives what was done a moment to become durable and visible (rule 8.3).
+// drain waits a moment for the attempt's changes and output to become durable and visible (rule 8.3).
 func (a *attempt) drain() {
 	ctx, cancel := context.WithTimeout(context.Background(), a.slot.drainWithin)
 	defer cancel()

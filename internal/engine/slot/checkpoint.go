@@ -141,14 +141,14 @@ func (a *attempt) finish() error {
 	return nil
 }
 
-// passBarrier says that the cut is made. The order of the stream is the cut of the output
-// too: what was put out before it goes first (rule 12.2).
+// passBarrier tells the host that the cut is made. The order of the stream also cuts the output, so earlier output is sent first (rule
+// 12.2).
 func (a *attempt) passBarrier(m *holdfastv1.OperatorMessage) {
 	a.published.send()
 	a.link.send(m)
 }
 
-// safe reports whether what was put out before the marks cannot be lost (rule 6.2).
+// safe reports whether the output before the marks can no longer be lost (rule 6.2).
 func safe(marks []mark) bool {
 	return !slices.ContainsFunc(marks, func(m mark) bool {
 		g, err := m.sink.Safe()

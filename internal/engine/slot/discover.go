@@ -12,8 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// finders answer DiscoverSplits, each in a goroutine of its own, because asking
-// the outside may take as long as the outside is down (rule 4.1).
+// finders answer DiscoverSplits. Each has its own goroutine, because a search blocks for as long as the external system is down (rule
+// 4.1).
 type finders struct {
 	mu      sync.Mutex
 	running map[search]*finder
@@ -27,8 +27,7 @@ type search struct {
 
 type finder struct{ cancel context.CancelFunc }
 
-// start begins one search. Asked again for the same source on the same stream,
-// the one under way answers.
+// start begins a search, unless the same request is already being answered on this stream.
 func (f *finders) start(ctx context.Context, r *reader, ask *holdfastv1.DiscoverSplits) {
 	src := r.session.cfg.Sources[ask.GetOperatorUid()]
 	if src == nil {

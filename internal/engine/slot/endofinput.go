@@ -45,8 +45,7 @@ func (a *attempt) finishUp(ctx context.Context) error {
 	return errFinished
 }
 
-// endInput notes where the input ended and tells the host, so that nobody waits a
-// whole interval for the last checkpoint.
+// endInput notes where the input ended, and tells the host, so that the last checkpoint need not wait for the interval.
 func (a *attempt) endInput() {
 	a.published.send() // other subtasks are at their ends behind it
 	a.phase, a.endAfter = phaseAtEnd, max(a.barriers.lastCut, a.barriers.completed)
@@ -63,6 +62,6 @@ func (a *attempt) sendEndOfInput() {
 	}})
 }
 
-// mayFinish reports whether a checkpoint has completed whose cut is behind the end of the
-// input (rule 8.2): one that began later, since an attempt acks in order.
+// mayFinish reports whether a checkpoint has completed that was cut after the end of the input (rule 8.2). An attempt acknowledges
+// checkpoints in order, so any checkpoint that began after the end qualifies.
 func (a *attempt) mayFinish() bool { return !a.checkpoints() || a.barriers.completed > a.endAfter }

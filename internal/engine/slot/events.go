@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// nextEvent takes what was put off first, so that messages keep their order.
+// nextEvent returns the next event. Deferred events come first, so that messages keep their order.
 func (a *attempt) nextEvent() (event, bool) {
 	if len(a.deferred) > 0 {
 		e := a.deferred[0]
@@ -17,8 +17,7 @@ func (a *attempt) nextEvent() (event, bool) {
 	return a.slot.nextEvent()
 }
 
-// attend handles every message there is, between two records, and sends what
-// may be sent.
+// attend handles all waiting messages between two records, and then sends whatever is due.
 func (a *attempt) attend(ctx context.Context) error {
 	for {
 		if ctx.Err() != nil {
@@ -35,8 +34,7 @@ func (a *attempt) attend(ctx context.Context) error {
 	}
 }
 
-// wait handles one message, between two records, or the news of a sink, and sends
-// what that allows.
+// wait blocks between two records until a message or a sink's confirmation arrives. It handles that, and then sends whatever is due.
 func (a *attempt) wait(ctx context.Context) error {
 	for woken := false; ; woken = true {
 		if e, ok := a.nextEvent(); ok {
@@ -98,7 +96,7 @@ func (a *attempt) handle(e event) error {
 	return a.handleCurrent(e.msg)
 }
 
-// handleCurrent handles what counts only under the token that is held (rule 3.8).
+// handleCurrent handles the messages that count only if they have the current token (rule 3.8).
 func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 	if t, ok := tokenOf(msg); !ok || !a.current(t) {
 		return nil
@@ -143,7 +141,7 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 	return nil
 }
 
-// end ends the attempt; what it holds back is never seen.
+// end ends the attempt, and discards the output that it has held back.
 func (a *attempt) end() error {
 	a.phase = phaseEnded
 	a.direct.pending = nil
@@ -206,6 +204,5 @@ func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	return nil
 }
 
-// current reports whether a message down is about what the slot holds now (rule
-// 3.8).
+// current reports whether a message from the host has the attempt's current token (rule 3.8).
 func (a *attempt) current(token uint64) bool { return token == a.link.token }

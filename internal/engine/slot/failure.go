@@ -16,15 +16,15 @@ const maxErrorText = 8 << 10
 
 // Ways for an attempt to end that are no failures.
 var (
-	// errOver: the attempt was taken away; nothing of it may go on.
+	// errOver means that the attempt was taken away, and must stop at once.
 	errOver = errors.New("the attempt is over")
-	// errFinished: the bounded source is at its end and all is acknowledged.
+	// errFinished means that the bounded source has ended, and everything is acknowledged.
 	errFinished = errors.New("the attempt is finished")
-	// errDrain: the program was told to stop.
+	// errDrain means that the program was told to stop.
 	errDrain = errors.New("the program is stopping")
 )
 
-// failure is an error with what the host wants to know about it.
+// failure is an error with the details that the host needs.
 type failure struct {
 	class    holdfastv1.FailureClass
 	reason   holdfastv1.ErrorReason
@@ -72,7 +72,7 @@ func internalFailure(err error) *failure {
 	}
 }
 
-// sourceFailure says what an error of a source means to the job.
+// sourceFailure turns an error of a source into a failure of the attempt.
 func sourceFailure(err error) *failure {
 	f := &failure{
 		class:  holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL,
@@ -103,7 +103,7 @@ func sourceFailure(err error) *failure {
 	return f
 }
 
-// panicFailure returns what a recovered panic of user code becomes.
+// panicFailure turns a recovered panic of user code into a failure of the attempt.
 func panicFailure(value any, stack []byte) *failure {
 	f := userFailure(Panic{Value: value})
 	f.metadata = map[string]string{"stack": string(stack)}

@@ -33,7 +33,7 @@ type openGet struct {
 func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) error {
 	for {
 		l := a.slot.limits
-		// Half of a message leaves room for what lies between the keys.
+		// The keys may fill half of a message, which leaves room for their framing.
 		request := a.store.NextRequest(l.getKeys, l.message/2)
 		if request == nil && !a.store.Waiting() {
 			return nil
@@ -56,8 +56,7 @@ func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) e
 	}
 }
 
-// ask sends the open Get under a number of its own, so that an answer to an
-// older one cannot be taken for it.
+// ask sends the open Get with a new number, so that a late answer to an earlier Get cannot be mistaken for its answer.
 func (g *getter) ask() {
 	g.lastID++
 	g.open.id = g.lastID
@@ -78,7 +77,7 @@ func (g *openGet) sections() []*holdfastv1.KeySection {
 	return []*holdfastv1.KeySection{q}
 }
 
-// answer fills what waits for this answer (rule 5.2).
+// answer fills the entries that wait for this answer (rule 5.2).
 func (g *getter) answer(v *holdfastv1.Values) error {
 	if g.open == nil || v.GetRequestId() != g.open.id {
 		return nil
@@ -101,9 +100,8 @@ func (a *attempt) fetchInRecord() error {
 	return a.inRecord(func(ctx context.Context) error { return a.fetch(ctx, a.waitInRecord) })
 }
 
-// inRecord waits for the host in the middle of a record: what must come between two
-// records is put off. A program that is told to stop gets a moment to finish
-// the current record (rule 8.3).
+// inRecord waits for the host in the middle of a record, and defers the events that must come between two records. A program that is
+// told to stop gets a moment to finish the current record (rule 8.3).
 func (a *attempt) inRecord(ask func(context.Context) error) error {
 	if a.stopped != nil {
 		return a.stopped
@@ -142,7 +140,7 @@ func (a *attempt) endWaitInRecord(err error) error {
 			a.stopped = a.end()
 		}
 	}
-	// Taking messages lowered the flag that ends a run behind this record.
+	// Taking messages has cleared the flag that ends the run after this record.
 	if a.stopped != nil || len(a.deferred) > 0 || len(a.slot.queue) > 0 || a.time.overdue {
 		a.slot.inbox.poke()
 	}
@@ -168,7 +166,7 @@ func (a *attempt) waitInRecord(ctx context.Context) error {
 	}
 }
 
-// betweenRecords: the event means something for the cut between two records.
+// betweenRecords reports whether an event affects the cut, and so may be handled only between two records.
 func betweenRecords(e event) bool {
 	if e.msg == nil {
 		return false

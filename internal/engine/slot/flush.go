@@ -22,8 +22,8 @@ type flusher struct {
 	dirtySince time.Time
 }
 
-// flushDelay returns how old the oldest change may get. With checkpoints nobody waits for a flush: the delay spreads the work of
-// a long interval, and must not do the work of a short one twice.
+// flushDelay returns how long a change may wait for its flush. With checkpoints, no output waits for a flush. The delay then spreads
+// the work over a long interval, and avoids flushing a key twice within a short one.
 func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 	if checkpoints {
 		return 5 * cfg.FlushDelay
@@ -89,7 +89,7 @@ func (f *flusher) sendFrame() bool {
 	return true
 }
 
-// pump sends what may be sent: first the sealed changes and their CheckpointReady, then newer changes if they are due (rules 6.2 and 5.8).
+// pump sends the sealed changes and their CheckpointReady, and then newer changes if they are due (rules 6.2 and 5.8).
 func (a *attempt) pump() {
 	if b := a.barriers.at(sealed); b == nil || a.flusher.sendSeal() && a.ready(b) {
 		a.flusher.sendDue()

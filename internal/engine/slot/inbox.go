@@ -18,23 +18,22 @@ type event struct {
 	msg     *holdfastv1.HostMessage
 	// restored is the operator state of an Assign.
 	restored []*holdfastv1.OperatorState
-	// inputs gets what other subtasks send to the attempt of an Assign.
+	// inputs receives the records that other subtasks send to the attempt of an Assign.
 	inputs *inputs
 	// assigned is set by the inbox for an Assign. It is done as soon as an event arrives that ends that attempt.
 	assigned context.Context
 	fatal    error
-	// lost: the stream is gone, and with it the attempt that was held on it.
+	// lost is set if the stream has ended, and with it the attempt that was bound to it.
 	lost bool
 }
 
-// inbox is an unbounded queue: the reading goroutine must never wait for user
-// code (rule 3.4). What a host may send unasked is small and bounded by what
-// was sent up.
+// inbox is the queue of events. It has no bound, because the reading goroutine must never wait for user code (rule 3.4). It stays
+// small, because a host sends little besides answers.
 type inbox struct {
 	mu     sync.Mutex
 	events []event
-	// attention is set while somebody wants the processing goroutine: it looks
-	// here after each record, because a load is all that it can afford.
+	// attention is set while an event waits for the processing goroutine. That goroutine checks it after each record, where it can
+	// afford only one load.
 	attention atomic.Bool
 	wake      chan struct{}
 	// stuck is closed when the end of an attempt was not taken for as long as patience: user code does not return.

@@ -11,11 +11,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// inputs is what other subtasks have sent to an attempt (section 14 of the protocol), as the reading goroutine got it. It is
-// no part of the inbox: records wait, and what is in the inbox comes between them. The host bounds it.
+// inputs is the queue of records that other subtasks have sent to an attempt (section 14 of the protocol). It is separate from the
+// inbox, so that events can overtake the records. The host bounds its size.
 type inputs struct {
 	token uint64
-	// moved: the chain has no source.
+	// moved is set if the chain has no source.
 	moved bool
 	mu    sync.Mutex
 	queue []*holdfastv1.HostMessage

@@ -11,7 +11,7 @@ type limits struct {
 	inFlight, getKeys    int
 	operatorState        int
 	outputsInFlight      int
-	// divides: lists and maps may be larger than a value.
+	// divides is set if lists and maps may exceed the size limit of a value.
 	divides bool
 }
 

@@ -14,9 +14,9 @@ import (
 type Output struct {
 	W   io.Writer
 	Buf []byte
-	// Sink tells what became of what W took; nil: it is out when W returns.
+	// Sink reports the fate of the records that W has taken. If it is nil, they are written when W returns.
 	Sink Sink
-	// Waits tells that a checkpoint is ready only when Sink is safe at its cut.
+	// If Waits is set, a checkpoint waits until Sink has confirmed the records before its cut.
 	Waits bool
 	// Large is set if Buf has grown for a large record, so that its memory is not kept.
 	Large bool
@@ -32,12 +32,12 @@ func (o *Output) Empty() {
 
 // Sink is a writer that works in the background, as an attempt sees it.
 type Sink interface {
-	// Mark ends a generation of what was written and returns its number.
+	// Mark ends the current generation of written records, and returns its number.
 	Mark() uint64
 	// Safe is the newest generation that, with all before it, cannot be lost. An error
 	// ends the attempt.
 	Safe() (uint64, error)
-	// Full tells that no more should be written for now.
+	// Full reports whether writing should pause.
 	Full() bool
 }
 
@@ -65,7 +65,7 @@ func (d *directOutput) hold(seq uint64) {
 	}
 }
 
-// write writes what the records so far have put out.
+// write hands the buffered output to the writers.
 func (d *directOutput) write() error {
 	for _, o := range d.task.Outputs() {
 		if len(o.Buf) == 0 {
@@ -110,8 +110,8 @@ type mark struct {
 	generation uint64
 }
 
-// mark ends a generation of what was put out so far: of every sink where the job
-// may end, else of those that checkpoints wait for.
+// mark ends the current generation of output. With all, it does so for every sink, and otherwise only for the sinks that checkpoints
+// wait for.
 func (d *directOutput) mark(all bool) []mark {
 	var marks []mark
 	for _, o := range d.task.Outputs() {

@@ -10,8 +10,7 @@ import (
 // byKey is the partition of a record that goes where its key says.
 const byKey = -1
 
-// Bounds of what parts of a batch take in a message: the whole without records, a
-// record, and a header, each without the bytes of the program.
+// Upper bounds for the framing that a batch, a record and a header add to a message.
 const (
 	batchOverhead  = 128
 	recordOverhead = 48
@@ -23,7 +22,7 @@ const (
 // one.
 type outputBatch struct {
 	columns holdfastv1.OutputBatch
-	// bytes is at least what it takes in a message.
+	// bytes is an upper bound for the batch's size in a message.
 	bytes int
 	// room has the values of headers.
 	room    []byte
@@ -34,7 +33,7 @@ type outputBatch struct {
 
 func (b *outputBatch) records() int { return len(b.columns.KeyLengths) }
 
-// sizeOfRecord is at least what a record takes in a batch.
+// sizeOfRecord returns an upper bound for a record's size in a batch.
 func sizeOfRecord(r *sink.Record) int {
 	n := recordOverhead + len(r.Key) + len(r.Value)
 	for i := range r.Headers {
@@ -43,7 +42,7 @@ func sizeOfRecord(r *sink.Record) int {
 	return n
 }
 
-// add copies a record to the end. topic is its index, size what sizeOfRecord says.
+// add appends a copy of a record. topic is the index of its topic, and size comes from sizeOfRecord.
 func (b *outputBatch) add(r *sink.Record, topic uint32, size int) {
 	var at int64
 	if r.Timestamp.IsZero() {

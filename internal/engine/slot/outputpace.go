@@ -9,8 +9,8 @@ import (
 // that the way to the node takes. A batch begins with leastBatch bytes.
 const soon, late, leastBatch = 100 * time.Millisecond, 500 * time.Millisecond, 512
 
-// pace is how much goes into a batch for other subtasks: few records until it is known that these are quick, so that not many wait
-// before a function that takes its time for each. An aligned cut has to wait for all of them (rule 14.3).
+// pace limits the size of a batch for other subtasks. Batches stay small until the receivers have proved quick, because an aligned cut
+// must wait for every record that is queued before a slow function (rule 14.3).
 type pace struct {
 	room int // bytes of a batch
 	// since is the output_seq from which on batches have this room, and full the newest of one that was full.

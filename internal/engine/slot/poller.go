@@ -24,7 +24,7 @@ type poller struct {
 	memory *budget.Buffer
 }
 
-// polled is what a poller delivers: a step of the source, an input from other subtasks, or a watermark.
+// polled is a step of the source, an input from other subtasks, or a watermark.
 type polled struct {
 	reading.Step
 	// opened is set for the step that has opened the source.

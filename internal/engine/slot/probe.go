@@ -8,10 +8,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// peekEvery is how soon samples leave while somebody waits for them.
+// peekEvery is how often samples are sent while a user peeks.
 const peekEvery = 100 * time.Millisecond
 
-// Probe returns what collects the attempt's metrics, times and samples.
+// Probe returns the collector of the attempt's metrics, times and samples.
 func (rt *Runtime) Probe() *probe.Attempt { return rt.a.probe }
 
 // MeasureTimes starts sampling which operator runs. at points to the task's index into uids.
@@ -67,7 +67,7 @@ func (s *session) sendSamples(ctx context.Context, gen uint64, wait time.Duratio
 	}
 }
 
-// addReports adds to a heartbeat what section 18 describes, if the host takes that.
+// addReports adds the reports of section 18 of the protocol to a heartbeat, if the host accepts them.
 func (s *session) addReports(h *holdfastv1.Heartbeat) {
 	if !s.takesReports.Load() {
 		return

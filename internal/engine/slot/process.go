@@ -12,7 +12,7 @@ import (
 // slowBatch is when the results of a batch are wanted before its end.
 const slowBatch = 100 * time.Millisecond
 
-// handlePolled processes what the poller delivered.
+// handlePolled processes one delivery of the poller.
 func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	if p.opened {
 		return a.sourceOpened(p)
@@ -77,8 +77,7 @@ func (a *attempt) sourceOpened(p *polled) error {
 	return a.cutAwaited()
 }
 
-// processBatch takes the records in runs: a run ends with the batch, or early
-// where somebody wants attention while its keys are collected.
+// processBatch processes the records in runs. A run ends with the batch, or earlier if an event arrives while its keys are collected.
 func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 	a.slowTimer.Reset(slowBatch)
 	defer a.slowTimer.Stop()
@@ -101,8 +100,8 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 		}
 		a.runs.fetched(a.gets.lastID != asked)
 		if a.slow.Load() {
-			// The wait took the timer's call for attention; nobody else would
-			// see it, and the results of a slow batch would wait for its end.
+			// The wait has consumed the timer's call for attention. Without a new call, the results of a slow batch would wait for its
+			// end.
 			a.slot.inbox.poke()
 		}
 		took := time.Duration(0)
@@ -177,7 +176,7 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	if a.source.kept {
 		return from + n, nil
 	}
-	// Of records of one split that follow each other the last one tells the position.
+	// Among consecutive records of one split, the last one gives the position.
 	for ; i < from+n; i++ {
 		split := b.Split(i)
 		if i+1 < from+n && b.Split(i+1) == split {
@@ -189,8 +188,8 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	return i, nil
 }
 
-// full reports whether no further record may be processed before a host has more of what is here. The rest of a batch that delays a
-// cut may exceed the window, like the output of one record (rule 12.3): room may come only after the checkpoint.
+// full reports whether the next record must wait until the host has acknowledged more changes or output. If a cut waits for the
+// current batch, the rest of that batch may exceed the window, because room may come only after the checkpoint (rule 12.3).
 func (a *attempt) full() bool {
 	return a.flusher.full() || a.published.full() && !a.delaysCut()
 }

@@ -28,23 +28,20 @@ type Task interface {
 	// Collect begins the records of a run, and returns how many: all, or at least one where
 	// Runtime.Attention is asked for.
 	Collect(run *Run) (int, error)
-	// LookUp comes behind the last Collect of a run: the task finds the entries of
-	// all its keys.
+	// LookUp finds the entries of all collected keys. It is called after the last Collect of a run.
 	LookUp() error
 	// Process ends the n-th record, or more from it on as long as Runtime.MayGoOn, and returns
 	// which one is next.
 	Process(n int) (next int, err error)
-	// Reset forgets what was collected.
+	// Reset forgets the collected records.
 	Reset()
 	// Failing is the record of the run with which Collect, LookUp or Process has just failed, by an error or a panic, and
 	// the uid of the operator whose code it was.
 	Failing() (record int, operator string)
-	// Outputs are what the task has written since it was last asked; the caller
-	// takes the buffers.
+	// Outputs returns the output that the task has written since the last call. The caller takes over the buffers.
 	Outputs() []*Output
-	// Snapshot is the operator state of this moment, between two calls of Process, for
-	// a checkpoint, or 0 for the end of the source. What it returns does not change
-	// any more.
+	// Snapshot returns the current operator state, and is called between two calls of Process. checkpoint is 0 at the end of the
+	// source. The result does not change afterwards.
 	Snapshot(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
 	// Close ends the user code, also after an error.
 	Close() error
@@ -62,7 +59,7 @@ type Run struct {
 	splits   []source.Split
 	from, to int
 	origins  origins
-	// moved: the records are of other subtasks.
+	// moved is set if the records come from other subtasks.
 	moved bool
 	// times are timestamps that the program has made, nil where it makes none.
 	times, timeRoom []int64
@@ -205,7 +202,7 @@ func (rt *Runtime) OneTopic() bool {
 	return !slices.ContainsFunc(rt.a.read.splits, func(sp source.Split) bool { return sp.Topic != rt.a.read.splits[0].Topic })
 }
 
-// Logger names the subtask in what it logs.
+// Logger returns a logger whose lines name the subtask.
 func (rt *Runtime) Logger() *slog.Logger { return rt.a.log }
 
 // Table returns the working copy of a named state.
@@ -260,7 +257,7 @@ func (rt *Runtime) CheckKey(key []byte) error {
 	return nil
 }
 
-// timerRoom is what a timer may have beside the longest key.
+// timerRoom is by how many bytes a timer may exceed the longest key.
 const timerRoom = 1024
 
 // CheckTimer compares a timer, with its key and its name, with the limit.

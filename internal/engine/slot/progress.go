@@ -27,7 +27,7 @@ type progress struct {
 	late atomic.Uint64
 }
 
-// begin is told once the positions of an attempt are known.
+// begin is called once the positions of an attempt are known.
 func (p *progress) begin(attempt uint64, reader source.Reader, splits []source.Split) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -38,7 +38,7 @@ func (p *progress) begin(attempt uint64, reader source.Reader, splits []source.S
 	p.late.Store(0)
 }
 
-// reached is told after each batch, and now and then within a slow one.
+// reached is called after each batch, and now and then within a slow one.
 func (p *progress) reached(records uint64, positions []source.Position) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -52,7 +52,7 @@ func (p *progress) counted(totals []*holdfastv1.OperatorTotals) {
 	p.totals = totals
 }
 
-// end is told before the reader is closed.
+// end is called before the reader is closed.
 func (p *progress) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// published is what an attempt emits for sinks whose output the host publishes.
+// published is an attempt's output for the sinks that the host publishes.
 type published struct {
 	limits  *limits
 	outputs []*SinkOutput
 	// sent and kept are the output_seq of the newest batch that was sent, and of the
 	// newest that the host keeps.
 	sent, kept uint64
-	// sentAt is when all of it was sent.
+	// sentAt is when all output was last sent.
 	sentAt time.Time
 	pace   pace
 }
 
-// send sends what the records so far have put out.
+// send sends the buffered output.
 func (p *published) send() {
 	for _, o := range p.outputs {
 		o.send(false)
@@ -26,7 +26,7 @@ func (p *published) send() {
 	p.sentAt = time.Now()
 }
 
-// sendSoon sends what other subtasks would wait for while there is more input (rule 14.3).
+// sendSoon sends the output for other subtasks, which would otherwise wait for as long as there is more input (rule 14.3).
 func (a *attempt) sendSoon() {
 	if len(a.assign.GetOutputs()) > 0 && time.Since(a.published.sentAt) >= slowBatch {
 		a.published.send()
@@ -43,10 +43,9 @@ func (p *published) acknowledge(through uint64) error {
 	return nil
 }
 
-// full reports whether no further record may be processed before the host keeps more of
-// what was put out (rule 12.3). There is room for one batch of each sink beyond what is
-// sent, so that what is put out can always be sent at a barrier; where the window has no
-// room for that, a record begins when nothing of those before it is left to be answered.
+// full reports whether the next record must wait until the host has acknowledged more output (rule 12.3). The window must have room
+// for one more batch of each sink, so that all output can be sent at a barrier. If the window is too small for that, a record begins
+// when all earlier output is acknowledged.
 func (p *published) full() bool {
 	if len(p.outputs) == 0 {
 		return false

@@ -13,8 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// reader reads one stream. It answers what needs no user code and passes the
-// rest to the inbox.
+// reader reads one stream. It answers the messages that need no user code, and passes the others to the inbox.
 type reader struct {
 	session  *session
 	stream   grpc.BidiStreamingClient[holdfastv1.OperatorMessage, holdfastv1.HostMessage]
@@ -28,7 +27,7 @@ type reader struct {
 	sessionTimeout time.Duration
 	// assigning is an assignment whose operator state is still coming.
 	assigning *assigning
-	// inputs are those of the newest assignment.
+	// inputs is the queue of the newest assignment.
 	inputs *inputs
 }
 
@@ -105,8 +104,8 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 // moveTimeout is how long a connection to the node to go to may take. Meanwhile the stream goes on.
 const moveTimeout = 5 * time.Second
 
-// move leaves for another node as soon as there is a connection to it, and stays if there is none: where the nodes are
-// behind other addresses than their own, only some of them may be reached.
+// move switches to another node as soon as it can connect to that node, and otherwise stays. Behind a proxy or NAT, only some nodes
+// may be reachable.
 func (r *reader) move(ctx context.Context, address string) {
 	conn, err := r.session.cfg.Dial(address)
 	if err != nil {
@@ -234,7 +233,6 @@ func millis(ms uint32, otherwise time.Duration) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// fencedAway reports whether Fenced with another attempt ends the one that is held (rule
-// 7.3). Attempts are indexes of the log, so a lower one was current before it and says
-// nothing about it.
+// fencedAway reports whether a Fenced that names another attempt ends the held one (rule 7.3). Attempts are indexes of the log, so a
+// lower attempt is outdated.
 func fencedAway(held, attempt uint64) bool { return attempt == 0 || attempt > held }

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of what is said of a record that failed.
+// Limits on the report about a failed record.
 const (
 	shownBytes  = 100
 	maxWhyBytes = 2000
@@ -21,10 +21,10 @@ const (
 // RecordError is a failure of user code, and the record with which it came up.
 type RecordError struct {
 	Record source.Record
-	// Operator is the uid of the one whose code failed.
+	// Operator is the uid of the operator whose code failed.
 	Operator string
 	Err      error
-	// Stack is that of a panic, or empty.
+	// Stack is the stack of a panic, or empty.
 	Stack string
 	// Unit is window, pair or timer where that has failed, and not a whole record. Where names it for people, and Record is its dead letter.
 	Unit, Where string

@@ -13,10 +13,10 @@ import (
 
 // Origin identifies the source record from which another record derives.
 type Origin struct {
-	// Split is nil where it comes from no single record, or nobody knows from which. Its own offset does not count.
+	// Split is nil if the value comes from no single known record. The offset inside Split is not used.
 	Split  *holdfastv1.Origin
 	Offset int64
-	// Label is set, without a Split, for what follows from a provisional or revised result.
+	// Label is set, without a Split, for a value that follows from a provisional or revised result.
 	Label *Label
 }
 
@@ -45,7 +45,7 @@ func (l *Label) GetStamp() *stamp.Stamp {
 // IsRevision reports whether the label, which may be nil, marks a revision.
 func (l *Label) IsRevision() bool { return l != nil && l.Revision }
 
-// Unstamped returns the label for what cannot be withdrawn any more: Revised or Plain.
+// Unstamped returns the label that a value has once it can no longer be withdrawn: Revised or Plain.
 func (l *Label) Unstamped() *Label {
 	if l.IsRevision() {
 		return Revised
@@ -99,7 +99,7 @@ func originSplits(operatorUID string, splits []source.Split) (out []*holdfastv1.
 
 var errOrigins = errors.New("the host sent records with inconsistent origins")
 
-// takeOrigins reads those of a batch that came from other subtasks.
+// takeOrigins reads the origins of a batch from other subtasks.
 func takeOrigins(b *holdfastv1.OutputBatch) (origins, error) {
 	n, splits, of := len(b.GetKeyLengths()), b.GetOrigins(), b.GetRecordOrigins()
 	switch {
@@ -130,7 +130,7 @@ func takeOrigins(b *holdfastv1.OutputBatch) (origins, error) {
 	return o, nil
 }
 
-// offset is that of record i of a batch of other subtasks in its source, 0 where it is not known.
+// offset returns the offset that record i of a batch from other subtasks had in its source, or 0 if that is unknown.
 func (o *origins) offset(b *holdfastv1.OutputBatch, i int) int64 {
 	if !o.known {
 		return 0

@@ -2,9 +2,8 @@ package slot
 
 import "time"
 
-// A run is what is collected before it is processed: few records, whose state is still in
-// the processor's cache then, or up to longRun of them where a run has to wait for keys that
-// are not there. One Get is for all of these.
+// A run is the records that are collected before they are processed. It is short, so that their state is still in the processor's
+// cache. If runs have to wait for missing keys, they grow up to longRun, so that one Get fetches more keys.
 const (
 	shortRun = 512
 	longRun  = 4096

@@ -21,8 +21,7 @@ const (
 	protocolVersion = 1
 	minBackoff      = 50 * time.Millisecond
 	maxBackoff      = time.Second
-	// defaultSessionTimeout also bounds the wait for Welcome, which tells the one
-	// that counts.
+	// defaultSessionTimeout applies until Welcome names the real timeout, and also bounds the wait for Welcome.
 	defaultSessionTimeout = 15 * time.Second
 	// logEvery keeps a long outage from filling the log.
 	logEvery = 10 * time.Second
@@ -55,15 +54,15 @@ type session struct {
 	gen     uint64
 	closing bool
 
-	// mu guards what the reading and the processing goroutine both know of the
-	// attempt: it must be known to say Hello.resume while user code runs.
+	// mu guards the facts about the attempt that both goroutines use. The reading goroutine needs them to send Hello.resume while user
+	// code runs.
 	mu      sync.Mutex
 	attempt uint64
 	token   uint64
-	// bound: the attempt ends with its stream (rule 12.4).
+	// bound is set if the attempt ends with its stream (rule 12.4).
 	bound bool
 
-	// What follows belongs to the goroutine of run.
+	// The following fields belong to the goroutine of run.
 	next     int // of the address list
 	step     int // to the one after it
 	failures int // streams in a row that ended before an echo or a FlushAck
@@ -74,8 +73,7 @@ func newSession(cfg Config, instanceID string, in *inbox, log *slog.Logger) *ses
 	return &session{cfg: cfg, instanceID: instanceID, inbox: in, log: log, samples: probe.NewSamples()}
 }
 
-// run opens streams until the job has ended, the slot is told to stop, or an
-// error ends it all, which goes to the inbox.
+// run opens streams until the job ends, the slot is told to stop, or a fatal error occurs. It puts that error into the inbox.
 func (s *session) run(ctx context.Context) {
 	s.next, s.step = s.cfg.Addresses.Turn(s.cfg.ProcessID)
 	for ctx.Err() == nil && !s.isClosing() {
@@ -189,7 +187,7 @@ func (s *session) hello() *holdfastv1.OperatorMessage {
 	return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Hello{Hello: h}}
 }
 
-// attach makes a welcomed stream the one to send on.
+// attach makes a welcomed stream the current one for sending.
 func (s *session) attach(stream grpc.BidiStreamingClient[holdfastv1.OperatorMessage, holdfastv1.HostMessage]) uint64 {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
@@ -201,7 +199,7 @@ func (s *session) attach(stream grpc.BidiStreamingClient[holdfastv1.OperatorMess
 	return s.gen
 }
 
-// detach: nothing more is sent on the stream.
+// detach stops all sending on the current stream.
 func (s *session) detach() {
 	s.finders.stop()
 	defer s.giveUp()
@@ -213,8 +211,8 @@ func (s *session) detach() {
 	s.stream = nil
 }
 
-// send sends on stream gen and returns false if that is gone. A true says only
-// that the message left; what must arrive is kept until it is acknowledged.
+// send sends a message on stream gen, and returns false if that stream has ended. True does not mean that the message has arrived, so
+// callers keep important messages until they are acknowledged.
 func (s *session) send(gen uint64, m *holdfastv1.OperatorMessage) bool {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
@@ -224,7 +222,7 @@ func (s *session) send(gen uint64, m *holdfastv1.OperatorMessage) bool {
 	return s.stream.Send(m) == nil
 }
 
-// halfClose tells the node that nothing more comes (rule 8.3).
+// halfClose tells the node that no more messages follow (rule 8.3).
 func (s *session) halfClose() {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
@@ -273,7 +271,7 @@ func (s *session) holdsToken(token uint64) bool {
 	return s.attempt != 0 && s.token == token
 }
 
-// release forgets the attempt, unless another one has come meanwhile.
+// release forgets the attempt, unless another attempt has replaced it.
 func (s *session) release(attempt uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -30,13 +30,13 @@ type SinkOutput struct {
 	// message is used again: gRPC has its bytes when Send returns.
 	message *holdfastv1.OperatorMessage
 	output  *holdfastv1.SinkOutput
-	// held is what a record put out that may still be undone: see Runtime.Begin.
+	// While holds is set, held collects the output of a record that may still be undone; see Runtime.Begin.
 	holds  bool
 	held   sink.Batch
 	record sink.Record
-	// heldOrigins are those of the records in held.
+	// heldOrigins are the origins of the records in held.
 	heldOrigins []Origin
-	// origin is that of the record for other subtasks which was put out last.
+	// origin is the origin of the last record that was emitted for other subtasks.
 	origin Origin
 }
 
@@ -127,7 +127,7 @@ func (o *SinkOutput) added() error {
 	return nil
 }
 
-// check refuses what could never be published, and returns the index of the topic.
+// check refuses a record that could never be published, and otherwise returns the index of its topic.
 func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	if r.Partition != nil && *r.Partition < byKey {
 		return 0, fmt.Errorf("a record names the partition %d; expected a partition number, or nil to partition by key", *r.Partition)
@@ -147,7 +147,7 @@ func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	return uint32(i), nil
 }
 
-// mostRoom is that of any batch, and nextRoom that of the next one.
+// mostRoom returns the size limit of any batch, and nextRoom the limit of the next one.
 func (o *SinkOutput) mostRoom() int {
 	if o.output.GetEdgeId() != 0 {
 		return min(edgeBytes, o.a.slot.limits.message)
@@ -162,7 +162,7 @@ func (o *SinkOutput) nextRoom() int {
 	return min(o.a.published.pace.room, o.mostRoom())
 }
 
-// isFull reports whether a batch with so many bytes goes. What one record emits beyond the window goes in few batches.
+// isFull reports whether a batch of this size is to be sent. If one record's output exceeds the window, it goes in few large batches.
 func (o *SinkOutput) isFull(bytes int) bool {
 	if bytes < o.room {
 		return false
@@ -173,8 +173,8 @@ func (o *SinkOutput) isFull(bytes int) bool {
 	return bytes >= o.room
 }
 
-// send sends what was put out since it was last called; full: because there is no room for more. A stream that is gone is no
-// error: the attempt ends with it.
+// send sends the output since the last call. full says that the batch has no more room. An ended stream is no error here, because the
+// attempt ends with it.
 func (o *SinkOutput) send(full bool) {
 	if o.batch.records() == 0 {
 		return

@@ -37,7 +37,7 @@ type Config struct {
 	Version      string
 	// TaskSlots is how many slots the process has, 0 for as many as the job needs.
 	TaskSlots uint32
-	// Release is that of a program which attaches to the job of another one.
+	// Release is set for a program that attaches to another program's job.
 	Release string
 	// Process describes the process for people, and LogLines has its lines for the host. Either may be nil.
 	Process  *holdfastv1.Process
@@ -48,8 +48,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Busy counts the slots of the process that have an attempt.
 	Busy *atomic.Int32
-	// LooksAtSizes is set once a flush of the job was refused for a value that is too large, and nobody knows which record made
-	// it so.
+	// LooksAtSizes is set once a flush of the job was refused for a value that is too large, and the record that made it so is
+	// unknown.
 	LooksAtSizes *atomic.Bool
 	// Began and Failed are called for each attempt that does.
 	Began, Failed func()
@@ -59,8 +59,7 @@ type Config struct {
 	Memory *budget.Budget
 	// Embedder is nil outside a node.
 	Embedder Embedder
-	// DirtyBytes of unflushed changes force a flush, and stop the processing
-	// until some of it is gone.
+	// DirtyBytes is the size of unflushed changes that forces a flush. Processing pauses until some of them are sent.
 	DirtyBytes int
 	// FlushDelay is how old the oldest unflushed change may get.
 	FlushDelay time.Duration
@@ -114,19 +113,19 @@ type Slot struct {
 	log     *slog.Logger
 	inbox   *inbox
 	session *session
-	// drainWithin bounds what is still waited for once the slot is told to stop.
+	// drainWithin is how long the slot may wait for pending work once it is told to stop.
 	drainWithin time.Duration
 	// reportsFor is how long an attempt says which record it takes, at least.
 	reportsFor time.Duration
 
-	// What follows belongs to the goroutine of Run.
+	// The following fields belong to the goroutine of Run.
 	limits limits
-	// queue is what was taken from the inbox and not yet handled.
+	// queue has the events that were taken from the inbox, but are not handled yet.
 	queue []event
 	// next is an assignment that waits until the attempt before it is gone.
 	next *assignment
-	// lastFailed was sent for the attempt that failed last, lastFinished is the
-	// one that finished last: a resume that crosses them is answered by them.
+	// lastFailed and lastFinished are the last attempts that failed and finished. They answer a resume that arrives after the end of
+	// its attempt.
 	lastFailed   *failedAttempt
 	lastFinished uint64
 	ended        *holdfastv1.JobEnded
@@ -174,7 +173,7 @@ func RandomID() string {
 func (s *Slot) Run(ctx context.Context) (*holdfastv1.JobEnded, error) {
 	stop := context.AfterFunc(ctx, s.inbox.poke)
 	defer stop()
-	// The session outlives ctx, so that what was done can still be flushed.
+	// The session outlives ctx, so that pending changes can still be flushed.
 	sessionCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	closed := make(chan struct{})
 	go func() {
@@ -216,8 +215,7 @@ func (s *Slot) Run(ctx context.Context) (*holdfastv1.JobEnded, error) {
 	return nil, ctx.Err()
 }
 
-// waitForReaders gives readers of dropped attempts a moment to close, so that
-// the process does not end in the middle of it.
+// waitForReaders gives the readers of dropped attempts a moment to close before the process ends.
 func (s *Slot) waitForReaders() {
 	done := make(chan struct{})
 	go func() {
@@ -231,8 +229,7 @@ func (s *Slot) waitForReaders() {
 	}
 }
 
-// process is the goroutine of user code: it stands by, and runs what it is
-// assigned.
+// process is the goroutine of user code. It stands by, and runs each attempt that it is assigned.
 func (s *Slot) process(ctx context.Context) {
 	for ctx.Err() == nil && s.ended == nil && s.fatal == nil && !s.inbox.isStuck() {
 		if s.next != nil {
@@ -289,8 +286,8 @@ func (s *Slot) handleStandby(e event) {
 	}
 }
 
-// refuseResume answers a resume that crossed the end of its attempt: without an
-// answer the host would wait for an attempt that nobody runs.
+// refuseResume answers a resume that has arrived after the end of its attempt. Without an answer, the host would wait for an attempt
+// that nobody runs.
 func (s *Slot) refuseResume(gen uint64, r *holdfastv1.Resume) {
 	if r.GetAttempt() == s.lastFinished {
 		return

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// timesEvery is how often a source tells how far it has come in time.
+// timesEvery is how often a source reports its timestamps.
 const timesEvery = 100 * time.Millisecond
 
 // sourceTimes is how far the splits of a source have come in time.
@@ -17,20 +17,21 @@ type sourceTimes struct {
 	a      *attempt
 	splits []splitTime
 	toldAt time.Time
-	// last: every record is processed. starved: there is nothing at hand to be read.
+	// last is set once every record is processed. starved is set while the source has no record ready.
 	last, starved bool
-	// watched: a split that is at its end may cease to be although nothing comes of it.
+	// watched is set if a split's end may move although no record is read from it.
 	watched bool
-	// own: the program makes the timestamps.
+	// own is set if the program assigns the timestamps.
 	own bool
 	// starvedAt is since when, of a table that does not know its end.
 	starvedAt time.Time
-	// loads: the source is a table, and tells nothing until each split was at its end: what is joined with it waits.
+	// loads is set for the source of a table. It reports no timestamps until each split has been read to its end, so that the join
+	// waits.
 	loads bool
-	// holds: the records have no order, so they move no time before the end of the source, or of a listing.
+	// holds is set if the records have no order. They then move time only at the end of the source, or of a listing.
 	holds   bool
 	listing source.Listing
-	// paused: it is too far ahead of its alignment group (rule 15.7).
+	// paused is set while the source is too far ahead of its alignment group (rule 15.7).
 	paused bool
 	// ahead is of a source that follows a sink.
 	ahead timesAhead
@@ -54,7 +55,7 @@ type splitTime struct {
 	wasAtEnd  bool
 }
 
-// splitProgress is what SourceTimes says of a split.
+// splitProgress is a split's part of SourceTimes.
 type splitProgress struct {
 	// max is the highest timestamp that was processed, noTime if there was none. In shown, timestamps that were ahead of the clock count as
 	// the moment when they were read.
@@ -62,7 +63,7 @@ type splitProgress struct {
 	atEnd, unordered, vacant bool
 }
 
-// noTime is that of a record without a timestamp.
+// noTime is the time of a record without a timestamp.
 const noTime = math.MinInt64
 
 func (s *sourceTimes) grow(n int) {
@@ -114,7 +115,7 @@ func (s *sourceTimes) lookAtEnds() (knows bool) {
 	return ends != nil
 }
 
-// tell says how far the source has come, if that has changed: now and then, or at once.
+// tell reports the source's progress in time if it has changed. Unless atOnce is set, it does so only now and then.
 func (s *sourceTimes) tell(atOnce bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved || !atOnce && time.Since(s.toldAt) < timesEvery {
 		return
@@ -182,7 +183,7 @@ func (s *sourceTimes) due() (time.Time, bool) {
 	return time.Time{}, len(s.splits) < len(s.a.read.splits)
 }
 
-// resume tells a host everything again that the one before it knew.
+// resume repeats to a new host everything about time that the previous host knew.
 func (t *timing) resume() {
 	for i := range t.source.splits {
 		t.source.splits[i].told = false

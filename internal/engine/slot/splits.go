@@ -40,8 +40,8 @@ func splitsProto(splits []source.Split) (out []*holdfastv1.Split) {
 	return out
 }
 
-// namer gives the ids of a topic once in a list (rule 4.8): a host of an older release would
-// put all of them into its log.
+// namer puts the ids of a topic only into the first of its splits (rule 4.8), because a host of an older release would store every
+// copy in its log.
 type namer struct {
 	topic string
 	of    source.Origin
@@ -71,9 +71,8 @@ func (r *readPositions) add(sp source.Split) {
 	r.splits, r.positions = append(r.splits, sp), append(r.positions, sp.Start())
 }
 
-// advance takes the positions behind a whole batch, which may lie beyond its
-// last records where offsets have gaps, and never before them. What is there
-// may be of a later leader epoch.
+// advance takes the positions after a whole batch. Where offsets have gaps, they may lie beyond the batch's last records, and have a
+// later leader epoch.
 func (r *readPositions) advance(ends []source.Position) {
 	for i, end := range ends {
 		if i < len(r.positions) && end.NextOffset > r.positions[i].NextOffset {
@@ -107,8 +106,8 @@ func (r *readPositions) reached(ends []int64) bool {
 	return true
 }
 
-// addSplits takes splits that were found later (rule 4.7). From here on every cut has
-// their positions; what comes of them comes in later batches.
+// addSplits takes splits that were discovered later (rule 4.7). Every later cut has their positions, and their records come in later
+// batches.
 func (a *attempt) addSplits(m *holdfastv1.AddSplits) {
 	var added []source.Split
 	for _, p := range m.GetSplits() {

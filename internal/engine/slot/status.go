@@ -56,8 +56,7 @@ func NewFatal(err error) *FatalError {
 	return &FatalError{Reason: reason, Message: status.Convert(err).Message(), Metadata: metadata}
 }
 
-// streamError says what the end of a stream means (rule 3.2). Some reasons would
-// end every other stream like this one.
+// streamError classifies the end of a stream (rule 3.2). Some reasons are fatal, because every other stream would end for them too.
 func streamError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
 		return cause

@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// activity is what the processing goroutine does with its time.
+// activity is a way in which the processing goroutine spends its time.
 type activity uint8
 
 const (
@@ -36,15 +36,14 @@ func (t *taskTimes) report() *holdfastv1.TaskTimes {
 	return &holdfastv1.TaskTimes{BusyMs: ms(busy), IdleMs: ms(idle), BackpressuredMs: ms(backpressured)}
 }
 
-// turn is told where the processing goroutine begins to wait, and where it goes on.
+// turn is called when the processing goroutine begins to wait, and when it continues.
 func (p *progress) turn(to activity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.times.turn(to)
 }
 
-// waitsFor says what a wait between two records is: for room behind what was put out, for state, which is part of the work, or for
-// records.
+// waitsFor classifies a wait between two records. It is for room for output, for state, which counts as work, or for records.
 func (a *attempt) waitsFor() activity {
 	switch {
 	case a.barriers.halts():

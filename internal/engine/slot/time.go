@@ -12,17 +12,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// timing is how far time has come for an attempt (section 15 of the protocol).
+// timing tracks the time of an attempt (section 15 of the protocol).
 type timing struct {
 	a         *attempt
 	operators []*Timed
-	// next is a watermark that has come and is not passed, passed the newest that is.
+	// next is a watermark that has arrived but is not passed on yet. passed is the newest one that was passed on.
 	next, passed *holdfastv1.Watermark
-	// came: the host has said how far time had come.
+	// came is set once the host has sent the attempt's first watermark.
 	came bool
-	// firing: timers fire. overdue: one was set for a time that is over.
+	// firing is set while timers fire. overdue is set if a timer was set for a past time.
 	firing, overdue bool
-	// revisionsPending: windows are to be revised at the end of the batch. revising: that has come.
+	// revisionsPending is set if windows are to be revised at the end of the batch, and revising once that end has come.
 	revisionsPending, revising bool
 	// nearLimit is for the next WatermarkPassed.
 	nearLimit bool
@@ -124,7 +124,7 @@ func (t *timing) passInBatch(ctx context.Context, inRun bool) error {
 	return nil
 }
 
-// passEventTime fires what a watermark makes due, or, without one, what was set for a time that is over.
+// passEventTime fires the timers that a watermark makes due. Without a watermark, it fires those that were set for a past time.
 func (t *timing) passEventTime(ctx context.Context, next *holdfastv1.Watermark, inRun bool) error {
 	revise := t.revising || next != nil
 	t.overdue, t.revising, t.revisionsPending = false, false, t.revisionsPending && !revise
@@ -174,7 +174,7 @@ func (t *timing) passOperator(ctx context.Context, o *Timed, next *holdfastv1.Wa
 	return err
 }
 
-// fireOverdue fires what the current record has set for a time that is over.
+// fireOverdue fires the timers that the current record has set for a past time.
 func (t *timing) fireOverdue(ctx context.Context) error {
 	if t.firing || !t.overdue || t.a.barriers.halts() {
 		return nil
@@ -184,7 +184,7 @@ func (t *timing) fireOverdue(ctx context.Context) error {
 	return t.passEventTime(ctx, nil, true)
 }
 
-// passWatermark tells that everything that was due is done. What that put out goes first.
+// passWatermark tells the host that all due timers have fired. It sends their output first.
 func (t *timing) passWatermark() {
 	if t.passed == nil {
 		return
@@ -196,7 +196,7 @@ func (t *timing) passWatermark() {
 	t.nearLimit = false
 }
 
-// end takes time to its end, behind the last record of a source (rule 15.4).
+// end takes time to its end, after the last record of a source (rule 15.4).
 func (t *timing) end(ctx context.Context) error {
 	if !t.a.tellsTime() {
 		return nil

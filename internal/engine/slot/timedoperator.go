@@ -107,7 +107,7 @@ func (o *Timed) SetDueTimer(timer workingcopy.Timer) {
 	o.SetTimer(EventTime, timer, true)
 }
 
-// reach moves the times of the operator to those of a watermark, and reports whether its event timers may fire.
+// reach advances the operator's times to a watermark, and reports whether its event timers may fire.
 func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 	assign, rises := o.rt.a.assign, w.GetTimeMs() > o.Watermark
 	lagged := o.DataTime < o.Watermark || o.Watermark == math.MinInt64 && assign.GetRestoredCheckpointId() != 0
@@ -174,8 +174,8 @@ func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 	return math.MinInt64
 }
 
-// HasRoom reports whether an operator whose provisional values take as many bytes has room for more. The host's word may come too late for
-// a burst of results, so half of the limit of a state is the most.
+// HasRoom reports whether an operator whose provisional values take used bytes may keep more. The host's warning may come too late for
+// a burst of results, so the operator stops at half of the state's limit.
 func (rt *Runtime) HasRoom(used int) bool {
 	most := rt.a.assign.GetMaxStateBytes()
 	return !rt.a.time.passed.GetStateNearLimit() && (most == 0 || uint64(used) < most/2)

@@ -159,7 +159,7 @@ func (t *timing) lookUpTimers(ctx context.Context, o *Timed, inRun bool) error {
 	return t.a.fetch(ctx, t.a.wait)
 }
 
-// makeRoom does between many timers what is done between two batches.
+// makeRoom does the housekeeping of a batch's end in the middle of many timers.
 func (a *attempt) makeRoom(ctx context.Context) error {
 	if err := a.endBatch(ctx); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 // timesAhead are times that a source which follows a sink has yet to come to, the earliest first (rule 15.8).
 type timesAhead []timeAhead
 
-// timeAhead is how far time has come once everything is processed that the splits had when the host said so.
+// timeAhead is a time that the source reaches once it has processed all records that its splits had when the host announced that time.
 type timeAhead struct {
 	ms   int64
 	said time.Time
@@ -30,7 +30,7 @@ func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 	}
 }
 
-// timeAtEnd takes out the times that the source has come to, and returns the newest one; nil: there is none.
+// timeAtEnd removes the announced times that the source has reached, and returns the newest of them, or nil.
 func (s *sourceTimes) timeAtEnd() (ms *int64) {
 	for i := range s.ahead {
 		if t := &s.ahead[i]; t.ends == nil {

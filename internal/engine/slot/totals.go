@@ -10,7 +10,7 @@ import (
 // totalsEvery is how often the totals that heartbeats carry are brought up to date.
 const totalsEvery = 500 * time.Millisecond
 
-// totals are what the operators of an attempt have counted, and what they have to tell people (section 17 of the protocol).
+// totals are the counts and notices of an attempt's operators (section 17 of the protocol).
 type totals struct {
 	// count is nil for a task that counts nothing.
 	count   func() []*holdfastv1.OperatorTotals

@@ -35,7 +35,7 @@ func (rt *Runtime) Mark(m *Mark) {
 	}
 }
 
-// UndoTo takes back what happened since a mark.
+// UndoTo takes back all changes since a mark.
 func (rt *Runtime) UndoTo(m *Mark) {
 	rt.a.store.UndoTo(m.state)
 	for i, o := range rt.a.published.outputs {
@@ -43,7 +43,7 @@ func (rt *Runtime) UndoTo(m *Mark) {
 	}
 }
 
-// Commit keeps what happened since Begin.
+// Commit keeps all changes since Begin.
 func (rt *Runtime) Commit() error {
 	for _, o := range rt.a.published.outputs {
 		o.holds = false
@@ -54,7 +54,7 @@ func (rt *Runtime) Commit() error {
 	return nil
 }
 
-// release emits what was held back.
+// release emits the records that were held back.
 func (o *SinkOutput) release() error {
 	for i, rest := 0, o.held; len(rest) > 0; i++ {
 		var err error
@@ -86,7 +86,7 @@ func (o *SinkOutput) hold(r *sink.Record, topic uint32) error {
 	return nil
 }
 
-// checkSize refuses a record that takes so many bytes in a message.
+// checkSize refuses a record of n bytes if it is too large for a message.
 func (o *SinkOutput) checkSize(n int) error {
 	if limit := o.a.slot.limits.message; n > limit {
 		return fmt.Errorf("%s: a record that takes %d bytes in a message is %w of %d bytes", o.name, n, ErrTooLarge, limit)

@@ -11,7 +11,7 @@ import (
 type frame struct {
 	seq     uint64
 	message *holdfastv1.OperatorMessage
-	// bytes is what it takes in the window.
+	// bytes is the frame's size in the window.
 	bytes int
 }
 
