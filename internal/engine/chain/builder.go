@@ -92,7 +92,7 @@ func (p *program) NewTask(rt *slot.Runtime) (slot.Task, error) {
 	return made, nil
 }
 
-// NewProgram returns what makes the tasks of a submitted job, for the given operators.
+// NewProgram returns the factory of a submitted job's tasks, for the given operators.
 func (g *Graph) NewProgram(spec *holdfastv1.JobSpec, nodes map[string]*Node) slot.Program {
 	return &program{graph: g, jobName: spec.GetName(), nodes: nodes, policies: g.policiesOf(spec)}
 }

@@ -33,7 +33,8 @@ func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kin
 		CoHandler[IN1, IN2]
 	}
 	key := new(opened)
-	// open makes it once for an attempt, for both arguments. It is a stage, so what is after it is direct.
+	// open builds the operator once for an attempt, for both arguments. The operator is a stage, so the operators after it are called
+	// directly.
 	open := func(b *Builder) (*opened, error) {
 		if o, _ := b.Shared[key].(*opened); o != nil {
 			return o, nil

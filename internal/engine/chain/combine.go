@@ -25,7 +25,7 @@ type Combining struct {
 	Form uint32
 }
 
-// Combined is what follows the first value in a combined record.
+// Combined is the part of a combined record after its first value.
 type Combined struct {
 	Form uint32
 	// Others is how many values the record stands for, besides its first.
@@ -45,7 +45,7 @@ const combinedBytes = 4 + 4 + 8
 
 var errCombined = errors.New("a record has more bytes than its value needs: another version of the program wrote it, perhaps for a window that this version does not have")
 
-// noteCombined keeps what follows the value of the current record, which goes to the head of the chain.
+// noteCombined stores the combined part of the current record, which is for the head of the chain.
 func (t *Task) noteCombined(head *Node, b []byte) error {
 	if head.combining() == nil || len(b) != combinedBytes {
 		return errCombined
@@ -55,7 +55,7 @@ func (t *Task) noteCombined(head *Node, b []byte) error {
 	return nil
 }
 
-// TakeCombined returns what the current record stands for besides its value, and counts that as the operator's input. It returns nil
+// TakeCombined returns the other values that the current record stands for, and counts them as the operator's input. It returns nil
 // for an ordinary record.
 func (op *Operator) TakeCombined() *Combined {
 	t := op.Task

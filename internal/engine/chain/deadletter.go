@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// headerPrefix is that of the headers that say why a record is a dead letter.
+// headerPrefix starts the names of the headers that say why a record is a dead letter.
 const headerPrefix = "__holdfast.errors."
 
 // deadLetters are the sinks of the records that fail in a chain. The route without a source takes those whose source is not known.
@@ -45,11 +45,11 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 	return l, nil
 }
 
-// has reports whether the chain has a sink for the action of an operator, or for that of the job.
+// has reports whether the chain has a sink for an operator's own action or, if owner is empty, for the job's action.
 func (l deadLetters) has(owner string) bool { return l[letterRoute{owner: owner}] != nil }
 
-// put writes one. Of what failed in another subtask than that of the source it is the record of the source, which is read again; where
-// that is gone, what came from it.
+// put writes a dead letter. If the value failed in another subtask than its source's, put reads the source's record again. If that
+// record is gone, it writes the failed value instead.
 func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job, fanOut string) error {
 	r, original := failed.Record, !failed.Moved()
 	if !original {
@@ -107,7 +107,7 @@ func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.
 	}
 	for _, h := range r.Headers() {
 		if !strings.HasPrefix(h.Key, headerPrefix) {
-			// Kafka's own clients write no other names than UTF-8, and a letter that nobody takes would end each attempt.
+			// Kafka's own clients write only UTF-8 names, and a letter that the sink refuses would end every attempt.
 			out.Headers = append(out.Headers, sink.Header{Key: strings.ToValidUTF8(h.Key, "?"), Value: h.Value})
 		}
 	}
@@ -122,7 +122,7 @@ func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.
 	return out
 }
 
-// exceptionName returns the type of the innermost error, or of what a panic was called with.
+// exceptionName returns the type of the innermost error, or of the value of a panic.
 func exceptionName(err error) string {
 	if thrown, ok := errors.AsType[*Failure](err); ok {
 		return thrown.Exception

@@ -19,7 +19,7 @@ type deadLetterSource interface {
 
 // letterRoute names where a dead letter goes.
 type letterRoute struct {
-	// owner is the operator whose own action it is, or empty for that of the job. source is the uid of the source of the record.
+	// owner is the operator that has the action, or empty for the job's action. source is the uid of the record's source.
 	owner, source string
 }
 
@@ -123,7 +123,7 @@ func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, err
 // bootstrapServers is the property by which Kafka clusters are told apart.
 const bootstrapServers = "bootstrap.servers"
 
-// readsSink reports whether what goes to a sink comes back by the source.
+// readsSink reports whether the source reads the records that the sink writes.
 func readsSink(read source.Spec, written sink.Spec) bool {
 	if len(written.Topics) == 0 || read.Connector != written.Connector || read.Properties[bootstrapServers] != written.Properties[bootstrapServers] {
 		return false

@@ -22,7 +22,7 @@ type Output[T any] struct {
 	side bool
 }
 
-// opener makes an operator, for each attempt anew, and what is after it. direct tells that it is after a stage already.
+// opener builds an operator and the operators after it, once for each attempt. direct is set if a stage comes before it.
 type opener[T any] func(b *Builder, direct bool) (func(T) error, error)
 
 // consumer is an input of an operator. Whether it is in the chain of the output is the node's decision.
@@ -30,7 +30,7 @@ type consumer[T any] struct {
 	to    *Node
 	input int
 	by    *Keying[T]
-	// partition names a subtask of so many; nil: the node finds one.
+	// partition chooses the subtask for a value. If it is nil, the node chooses.
 	partition func(v T, subtasks int) int
 	open      opener[T]
 	// portable is set where another program takes the values.
@@ -187,7 +187,7 @@ func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 	}, nil
 }
 
-// send makes what sends values to other subtasks.
+// send returns the function that sends values to other subtasks.
 func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct bool) (func(T) error, error) {
 	codec, err := o.Codec()
 	if c.portable != nil {
@@ -241,7 +241,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		}
 		return out.PutRow(k, value, b.Task.Timestamp(), subtask, from)
 	}
-	// What a failed record has added to an accumulator cannot be taken back.
+	// A failed record cannot be taken out of an accumulator again.
 	if c.to.combining() != nil && c.to.combining().New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
 		return combiningInput(b, here, c, send), nil
 	}

@@ -30,7 +30,8 @@ func Elsewhere[IN, OUT any](s Input[IN], uid string, in *PortableCodec[IN], out 
 			}
 		}
 	}
-	// What comes back has no key and goes to no subtask in particular. This program knows both, so it takes everything first.
+	// The other program can neither compute this program's keys nor choose its subtasks, so an operator of this program receives all
+	// results first.
 	back := StreamOf[OUT](env, n)
 	back.Parts[0].out.Serializer = out
 	taken := Transform(back, uid+"-output", "Map", struct{}{}, func(_ struct{}, emit Emitter[OUT], here Place) func(OUT) error {

@@ -58,7 +58,7 @@ func build[IN, OUT, F any](b *Builder, direct bool, out *Output[OUT], by *Keying
 	if err := b.Open(op, fn); err != nil {
 		return nil, err
 	}
-	// A stage has what is after it in the second step.
+	// The operators after a stage run while records are processed, not while they are collected.
 	own := by == nil && !direct && op.stateful(fn)
 	later := direct || own || by != nil
 	emit, err := out.Connect(b, later)

@@ -25,9 +25,10 @@ type Guard struct {
 	// fanOut is the uid of an operator before the chain that may have made several values of a record, or empty.
 	fanOut string
 
-	// failed are the records of the run that have failed, some of them before their turn came.
+	// failed has the run's failed records. Some of them have failed during collection, before their turn.
 	failed map[int]*slot.RecordError
-	// marks are where the units in hand began, up to depth; the others are room. undo has how to take back changes of operator state.
+	// The first depth marks say where the open units began; the others are spare. undo has the steps that take back changes of
+	// operator state.
 	marks []*Mark
 	depth int
 	undo  []func()
@@ -77,8 +78,8 @@ func (g *Guard) call(i int, code func() error) (failed *slot.RecordError, err er
 	return g.task.Runtime.RecordError(i, g.task.RunningOperator(), err, ""), nil
 }
 
-// Collect runs the first step for the records of a run, and returns how many it has taken. It stops early once so many records in
-// a row have failed that the attempt will end, because each failing call may be slow.
+// Collect collects the records of a run, and returns how many it has taken. Failing calls may be slow, so it stops as soon as enough
+// records in a row have failed to end the attempt.
 func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, error) {
 	g.BeginRun(run.Len())
 	row := uint32(0)

@@ -19,8 +19,8 @@ type keyedStage[IN any] struct {
 
 	values  []IN
 	records []int
-	// keys are those of values one after the other, ends where they end, and groups
-	// the key groups of a co-partitioned job.
+	// keys has the values' keys one after the other, and ends says where each key ends. groups has their key groups in a
+	// co-partitioned job.
 	keys    []byte
 	ends    []int
 	groups  []uint32
@@ -247,7 +247,7 @@ func (k *keyedStage[IN]) run(v IN, entries []workingcopy.Entry) error {
 	return err
 }
 
-// KeyedInput makes what takes the values of a function on a keyed stream.
+// keyedInput returns the function that takes the values of a function on a keyed stream.
 func keyedInput[IN any](b *Builder, direct bool, op *Operator, by *Keying[IN], h Handler[IN]) func(IN) error {
 	if s := b.Task.Scheduler; s != nil {
 		return s.KeyedInput(b, op, h.Value).(func(IN) error)
@@ -270,7 +270,7 @@ type Ahead struct {
 	Entry func(v any) (key string, ok bool)
 }
 
-// fetchAhead fetches what Prefetch has told for the values of the run.
+// fetchAhead fetches the map entries that Prefetch has named for the values of the run.
 func (k *keyedStage[IN]) fetchAhead() error {
 	var parts []*workingcopy.Part
 	for _, a := range k.op.Ahead {

@@ -97,8 +97,8 @@ func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 	return ms, err == nil
 }
 
-// fromNodes adds the operator that takes the records of a source on the nodes, and deserializes them. What the program says of the
-// stream's operator is said of the source, and this one follows.
+// fromNodes adds the operator that receives and deserializes the records of a source on the nodes. The program's settings for the
+// stream apply to the source, and this operator follows them.
 func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T, error)) *Stream[T] {
 	n := env.Add(&Node{UID: src.UID + "-records", Name: "Records: " + src.UID, StartsChain: true, Ends: true, Single: true})
 	s, remote := StreamOf[T](env, n), src.Source.OnNodes
@@ -186,7 +186,7 @@ func nextElement(list []byte) (element, rest []byte, ok bool) {
 	return nil, nil, false
 }
 
-// checkOnNodes refuses what needs a source in the program's own process.
+// checkOnNodes refuses the features that need a source in the program's own process.
 func (g *Graph) checkOnNodes() (errs []error) {
 	refuse := func(src *Node, why string) {
 		errs = append(errs, fmt.Errorf("the source %q runs on the nodes, so %s", src.UID, why))

@@ -21,7 +21,7 @@ type Operator struct {
 	Log     *slog.Logger
 	Opened  bool
 	States  []*holdfastv1.StateDescriptor
-	// operatorStates are declared with what gives their contents.
+	// operatorStates are the declared operator states.
 	operatorStates []*holdfastv1.OperatorStateDescriptor
 	contents       []func() []byte
 	// Restored returns the initial content of an operator state. It is nil while the job is planned.
@@ -33,7 +33,7 @@ type Operator struct {
 	Key []byte
 	// Ahead are the entries of maps that records are known to need.
 	Ahead []Ahead
-	// sides are the side outputs that the function has opened, and sideError is what failed after one.
+	// sides are the side outputs that the function has opened, and sideError is the failure of an operator after one of them.
 	sides     []sideOutput
 	sideError error
 	// Timed is set if the function has asked for its TimerService, and Fires if the function has OnTimer.
@@ -44,7 +44,7 @@ type Operator struct {
 	Waiting Waiting
 	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
 	BuiltIn, WaitsForTable bool
-	// Task is nil while the job is planned. counts is where those of the operator begin in the task's.
+	// Task is nil while the job is planned. counts is the index of the operator's first count among the task's counts.
 	Task   *Task
 	Node   *Node
 	counts int

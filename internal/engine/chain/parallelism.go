@@ -12,7 +12,7 @@ import (
 // MaxParallelism is the highest parallelism that nodes accept, as in Flink.
 const MaxParallelism = 1 << 15
 
-// CheckRange returns an error unless n is from least to most. what names the number.
+// CheckRange returns an error unless n is from least to most. The parameter what names the number in the message.
 func CheckRange(what string, n, least, most int) error {
 	switch {
 	case n < least:
@@ -56,7 +56,7 @@ func (g *Graph) OwnParallelism() (uids []string) {
 	return uids
 }
 
-// parallelismBehind is that of the first operator after another one that has its own.
+// parallelismBehind returns the parallelism of the first operator after n that has its own.
 func (g *Graph) parallelismBehind(n *Node) int {
 	for _, next := range g.Nodes {
 		if !next.Ends && slices.ContainsFunc(next.Inputs, func(in Edge) bool { return in.From == n }) {
@@ -88,8 +88,8 @@ func (g *Graph) HasExchange() bool {
 	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return len(n.Inputs) > 0 && heads[n] == n })
 }
 
-// checkCrossing refuses values that cannot go to other subtasks where they may have to. Which chains there are the nodes decide
-// (docs/exchange.md); here it is only reckoned to say early what would fail.
+// checkCrossing refuses types that cannot be encoded for an edge which they may have to cross. The nodes decide the chains
+// (docs/exchange.md); this only predicts them, to fail early.
 func (g *Graph) checkCrossing() error {
 	heads, errs := g.heads(g.isParallel), []error(nil)
 	for _, n := range g.Nodes {

@@ -13,8 +13,8 @@ import (
 // keys that are new to the working copy, so other records cost nothing.
 type Placement struct {
 	table *workingcopy.Table
-	// hashes place the keys of producers without a partitioner of their own, among so many partitions. None: there are
-	// several topics, or the producers of this one have theirs.
+	// hashes are those with which standard producers place keys among the topic's partitions. There are none if the source has several
+	// topics, or if the producers have their own partitioner.
 	hashes     []source.KeyHash
 	partitions uint32
 	// by is the hash that places the keys, once that is certain. Until then there are the other fields.
@@ -26,7 +26,7 @@ type Placement struct {
 	only   []string
 }
 
-// impossible is a chance that nobody has to reckon with.
+// impossible is a probability that is small enough to ignore.
 const impossible = 1e-6
 
 // NewPlacement returns nil if there is nothing to check.
@@ -116,7 +116,7 @@ func (p *Placement) spread(format string, args ...any) error {
 		slot.ErrKeySpread, fmt.Sprintf(format, args...))
 }
 
-// shown returns a key for people: that of the record, if it has one.
+// shown returns a key for a message, and prefers the record's own key.
 func shown(record, encoded []byte) string {
 	if len(record) > 0 {
 		return fmt.Sprintf("%q", record)

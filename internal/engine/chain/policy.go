@@ -23,7 +23,7 @@ type ErrorAction struct {
 	retry *retryPolicy
 }
 
-// retryPolicy says which failures are retried, and for how long. Durations of 0 are those of the configuration.
+// retryPolicy says which failures are retried, and for how long. A duration of 0 means the configured one.
 type retryPolicy struct {
 	initial, most, timeout time.Duration
 	applies                func(error) bool
@@ -125,7 +125,7 @@ type policies struct {
 	settings config.RecordErrors
 }
 
-// policiesOf returns those of a job as the cluster has it, which may be that of another program.
+// policiesOf returns the policies of the job as the cluster has it. The job may belong to another program.
 func (g *Graph) policiesOf(spec *holdfastv1.JobSpec) policies {
 	p := policies{job: g.RecordErrorAction(), own: g.Policies, settings: g.ErrorSettings}
 	if p.job.Action != spec.GetRecordErrorAction() {

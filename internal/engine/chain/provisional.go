@@ -30,7 +30,7 @@ func (n *Node) passesOn(in *Edge) bool {
 	return n.isStateless() || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN) && !in.Table
 }
 
-// takesWithdrawals reports whether the operator can take back what it has done with a value.
+// takesWithdrawals reports whether the operator can undo the effect of a value.
 func (n *Node) takesWithdrawals() bool {
 	return n.finalizes() || n.upserts() || n.closesByEventTime() || n.Definition() != nil && n.Definition().GetWindows() == nil
 }
@@ -56,7 +56,7 @@ func (n *Node) emitsProvisional(side bool) bool {
 	return slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.provisional && n.passesOn(&in) })
 }
 
-// dropsStamps reports whether values with stamps can reach the operator, although an output of it must have none.
+// dropsStamps reports whether stamped values can reach the operator although the given output must have no stamps.
 func (n *Node) dropsStamps(side bool) bool {
 	return n.HasProvisionalInput() && !n.emitsProvisional(side)
 }
@@ -90,7 +90,8 @@ func (g *Graph) markProvisional(n *Node) {
 	}
 }
 
-// planWithdrawals notes what an operator has to expect of its inputs, which have been planned.
+// planWithdrawals notes which inputs of an operator are provisional, and how far its data time lags. The inputs must have been
+// planned.
 func (g *Graph) planWithdrawals(n *Node) {
 	if !g.Withdrawals {
 		return
@@ -135,8 +136,8 @@ func (g *Graph) ownLag(n *Node) int64 {
 // OwnLag returns for how long after data time has passed a result the operator may still change it, in ms.
 func (op *Operator) OwnLag() int64 { return op.graph.ownLag(op.Node) }
 
-// routeWithdrawals finds the edges whose stamps somebody needs. Windows by count and by the clock need them to tell a new result from a
-// revision that has passed a keyed function.
+// routeWithdrawals finds the edges whose stamps a later operator needs. Windows by count and by the clock need stamps to tell a new
+// result from a revision that has passed a keyed function.
 func (g *Graph) routeWithdrawals() {
 	needed := map[*Node]bool{}
 	for _, n := range slices.Backward(g.Nodes) {

@@ -7,7 +7,7 @@ type Scheduler interface {
 	UnkeyedInput(call any) any
 	// KeyedInput wraps the input of a window or a join. The scheduler makes the value's key current before each call.
 	KeyedInput(b *Builder, op *Operator, call any) any
-	// AddTimers tells the scheduler of a window or a join whose timers it has to fire.
+	// AddTimers registers a window or a join whose timers the scheduler has to fire.
 	AddTimers(t *Timing)
 	// IsolatesUnits reports whether a result of a window or a pair of a join can now fail on its own.
 	IsolatesUnits() bool

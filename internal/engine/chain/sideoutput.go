@@ -54,7 +54,7 @@ func OpenSideOutput[T any](op *Operator, id string) (*SideCollector[T], error) {
 	return c, nil
 }
 
-// sideOutput is one that a function has opened. connect makes what is after it.
+// sideOutput is a side output that a function has opened. connect builds the operators after it.
 type sideOutput struct {
 	id      string
 	connect func(b *Builder, stream any, direct bool, here Place) error
@@ -73,7 +73,7 @@ func (c *SideCollector[T]) Collect(v T) {
 	}
 }
 
-// connectSides makes what is after the side outputs of an operator.
+// connectSides builds the operators after an operator's side outputs.
 func (b *Builder) connectSides(op *Operator, n *Node, direct bool, here Place) error {
 	for _, s := range op.sides {
 		if stream := n.sides[s.id]; stream != nil {
@@ -85,7 +85,7 @@ func (b *Builder) connectSides(op *Operator, n *Node, direct bool, here Place) e
 	return nil
 }
 
-// withSides tells what failed after a side output.
+// withSides wraps a call so that it also returns the failure of an operator after a side output.
 func withSides[T any](op *Operator, call func(T) error) func(T) error {
 	if len(op.sides) == 0 || call == nil {
 		return call
@@ -99,7 +99,7 @@ func withSides[T any](op *Operator, call func(T) error) func(T) error {
 	}
 }
 
-// checkSides tells which side outputs nobody fills.
+// checkSides returns an error if the job reads a side output that the function never opens.
 func (n *Node) checkSides(op *Operator) error {
 	opened := map[string]bool{}
 	for _, s := range op.sides {

@@ -186,7 +186,7 @@ type serializing[T any] struct {
 	tap       *probe.Tap
 	out       RecordOutput
 	serialize func(T, *sink.Record) error
-	// time is that of a value, which its record keeps; nil: the record has the time of writing.
+	// time returns the current value's timestamp, which its record keeps. If it is nil, the record gets the time of writing.
 	time func() int64
 	// anyTime is set if the sink takes times before 1970, which Kafka does not.
 	anyTime bool
@@ -218,7 +218,7 @@ func (s *serializing[T]) add(v T) error {
 		return err
 	}
 	if len(r.Value) > cap(s.room) {
-		// The room is this stage's own: what the value is now may be the program's.
+		// The stage needs a buffer of its own, because the value's current memory may belong to the program.
 		s.room = make([]byte, 0, 2*len(r.Value))
 	}
 	return nil

@@ -36,7 +36,7 @@ func (g *Graph) CheckGraph() []error {
 	return slices.Concat(problems, g.checkAssigners(), g.checkOnNodes(), []error{g.checkCrossing()})
 }
 
-// operator describes one node; opening its function tells the states.
+// operator describes a node for the job's specification. It opens the node's function to learn its states.
 func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) {
 	op := &holdfastv1.Operator{
 		Uid: n.UID, Name: n.Name, NewChain: n.apart(), Parallelism: uint32(g.ParallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.MaxParallel, g.MaxParallel)),

@@ -14,7 +14,7 @@ type tally struct {
 	samples           []sample // at most one a second, over the window
 }
 
-// sample is what a tally had at a time.
+// sample is the state of a tally at one time.
 type sample struct {
 	at                time.Time
 	records, failures uint64
@@ -26,7 +26,7 @@ const (
 	judgedFrom = 100
 )
 
-// look is called now and then, also while nothing fails: the window has what passed before a failure, too.
+// look is called now and then, even while nothing fails, because the window also counts the records that passed before a failure.
 func (t *tally) look(now time.Time) {
 	for len(t.samples) > 0 && now.Sub(t.samples[0].at) > failureWindow {
 		t.samples = t.samples[1:]

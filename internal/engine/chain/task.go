@@ -18,17 +18,17 @@ type Task struct {
 	Run       *slot.Run
 	Collected int
 	Record    int
-	// operators are the uids of the chain, the source's first; At is the one whose code runs.
+	// operators are the uids of the chain, starting with its head. At is the index of the operator whose code is running.
 	operators []string
 	At        int
-	// looking: keys are made of all values of the run.
+	// looking is set while the keys of the run's values are computed.
 	looking bool
 	stages  []stage
 	// Guard is nil where a record that fails ends the attempt.
 	Guard *Guard
 	// Scheduler is nil for a Go program.
 	Scheduler Scheduler
-	// whole: a stage takes all of a run at once; together: it has several records in hand.
+	// whole is set if a stage takes a whole run at once, and together while that stage processes several records.
 	whole    bool
 	together bool
 	// Firing is the timer that is firing, or nil while a record is processed.
@@ -36,7 +36,7 @@ type Task struct {
 	// Revision is the *window.Revision that is being emitted, or nil.
 	Revision any
 	Counts   Counts
-	// combined has what each record of the run stands for besides its value. It may be shorter than the run.
+	// combined has the combined part of each record of the run. It may be shorter than the run.
 	combined []Combined
 	// withdrawals passes withdrawals through the chain.
 	withdrawals withdrawalRoutes
@@ -58,7 +58,7 @@ type stage interface {
 	reset()
 	// fault finds the record of which lookUp cannot make a key, and why; nil: there is none.
 	fault() (record int, operator string, why error)
-	// drop forgets records before lookUp, skip what is left of one in the second step.
+	// drop forgets failed records before lookUp, and skip forgets the rest of one record during processing.
 	drop(failed func(record int) bool)
 	skip(record int)
 	// rewind lets the second step of a record begin again.
@@ -91,7 +91,8 @@ func (t *Task) Timestamp() int64 {
 	return t.Run.TimestampMillis(t.Record)
 }
 
-// origin returns where the current record comes from. What a function emits that has a whole current run comes from no single one.
+// origin returns where the current record comes from. The output of a function that processes a whole run at once has no single
+// origin.
 func (t *Task) origin() slot.Origin {
 	if label := t.Label(); label != nil || t.together || t.Firing != nil {
 		return slot.Origin{Label: label}
@@ -152,7 +153,7 @@ func (t *Task) Failing() (record int, operator string) {
 // RunningOperator returns the uid of the operator whose code is running or ran last.
 func (t *Task) RunningOperator() string { return t.operators[t.At] }
 
-// Tap returns what samples the output of an operator.
+// Tap returns the sampler of an operator's output.
 func (t *Task) Tap(uid string) *probe.Tap { return t.Runtime.Probe().Samples.Tap(uid) }
 
 // Place identifies an operator in its task, so that a failure can name the operator.

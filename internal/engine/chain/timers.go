@@ -31,7 +31,7 @@ func DomainName(d slot.Domain) string {
 	return "event time"
 }
 
-// OutputTime overrides what emitted values take from the current record or timer.
+// OutputTime overrides the time and the label that emitted values take from the current record or timer.
 type OutputTime struct {
 	// Ms is their timestamp, if Set is true.
 	Ms  int64
@@ -113,7 +113,7 @@ func (op *Operator) Timers() *TimerService {
 	return &TimerService{op: op}
 }
 
-// UserTimerStates are those of the operator, none where it has no timers.
+// timerStates returns the operator's states of timers, if it has timers.
 func (op *Operator) timerStates() []*holdfastv1.StateDescriptor {
 	if !op.Timed || !op.Keyed || !op.Fires {
 		return nil

@@ -16,7 +16,7 @@ type Timing struct {
 	Op   *Operator
 	Task *Task
 	call func(Firing) error
-	// timer is the one that fires.
+	// timer is the timer that is firing.
 	timer workingcopy.Timer
 	// Released is the record that has waited and is being processed, or the earliest one of a call in the simple mode.
 	Released *WaitingRecord
@@ -114,7 +114,7 @@ func (t *Timing) maySetAtEnd() bool {
 	return false
 }
 
-// lookUp finds the entries of many timers, so that what is missing can be asked for at once.
+// lookUp finds the entries of many timers, so that one Get can fetch the missing ones.
 func (t *Timing) lookUp(timers []workingcopy.Timer) error {
 	t.keys, t.ends, t.groups = t.keys[:0], t.ends[:0], t.groups[:0]
 	for _, timer := range timers {
@@ -135,7 +135,7 @@ func (t *Timing) lookUp(timers []workingcopy.Timer) error {
 	return nil
 }
 
-// findEntries finds those of the key in keys. Mostly its timer is the next one that was looked up.
+// findEntries finds the entries of the key in keys. Usually its timer is the next one that was looked up.
 func (t *Timing) findEntries(group uint32) {
 	width := len(t.Op.Tables)
 	if width > 0 && len(t.found) > 0 {
@@ -190,7 +190,7 @@ func (t *Timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
 	return t.runUnit(func() error { return t.runFiring(f) }, func(e *slot.RecordError) *slot.RecordError { return f.Name(op, e) })
 }
 
-// runUnit runs code between two records, as a unit that may fail. name says what has failed.
+// runUnit runs code between two records, as a unit that may fail. name describes the unit in a failure.
 func (t *Timing) runUnit(code func() error, name func(*slot.RecordError) *slot.RecordError) error {
 	g := t.Task.Guard
 	if g == nil {

@@ -142,7 +142,7 @@ func (c *Counts) endedEarly(o *countedOutput, failed map[int]*slot.RecordError) 
 	return uint64(n)
 }
 
-// endRun adds what the current run has counted.
+// endRun adds the counts of the current run.
 func (c *Counts) endRun(failed map[int]*slot.RecordError) {
 	for _, o := range c.outputs {
 		c.values[o.index] += c.endedEarly(o, failed)
@@ -151,7 +151,7 @@ func (c *Counts) endRun(failed map[int]*slot.RecordError) {
 	c.read, c.Ended = c.read+uint64(c.Ended), 0
 }
 
-// totals returns those of all operators, the head of the chain first. failed has the failed records of the current run.
+// totals returns the totals of all operators, starting with the head of the chain. failed has the failed records of the current run.
 func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.OperatorTotals {
 	all, of := make([]*holdfastv1.OperatorTotals, len(c.operators)), map[*Node]*holdfastv1.OperatorTotals{}
 	for i, o := range c.operators {

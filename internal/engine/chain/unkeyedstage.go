@@ -2,9 +2,8 @@ package chain
 
 import "slices"
 
-// unkeyedStage notes values while a batch is collected and processes them record by
-// record, so that a cut between two records is one of theirs too. It is for what has
-// effects and needs no key: functions with operator state, and sinks.
+// unkeyedStage notes values while a batch is collected, and processes them record by record, so that a cut between two records is also
+// a cut for the stage. It serves operators that have effects but no keys: functions with operator state, and sinks.
 type unkeyedStage[T any] struct {
 	task    *Task
 	call    func(v T) error

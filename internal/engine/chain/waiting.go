@@ -17,7 +17,7 @@ type Waiting interface {
 	RemoveTimer(time int64, name string) error
 	// Blocks reports whether a record that has just arrived must wait.
 	Blocks(time int64) (bool, error)
-	// BlocksAgain reports whether a record that Take has returned must wait again, because of what has happened since.
+	// BlocksAgain reports whether a record that Take has returned must wait again, because the key's timers have changed since.
 	BlocksAgain(r *WaitingRecord) (bool, error)
 	// Fits reports whether a value of this size can be stored.
 	Fits(valueBytes int) bool

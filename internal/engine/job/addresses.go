@@ -15,14 +15,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// guess is what a program tries that names no node.
+// guess is the address that a program tries if it names no node.
 type guess struct {
 	// where is empty where nodes were named.
 	where, advice string
 }
 
-// findNodes takes the nodes that were named, else those of this machine's current local
-// cluster, else the one at DefaultAddress.
+// findNodes chooses the nodes that were named, or else this machine's current local cluster, or else DefaultAddress.
 func (e *Environment) findNodes() {
 	if len(e.Addresses) > 0 {
 		for _, a := range e.Addresses {

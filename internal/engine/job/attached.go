@@ -53,7 +53,7 @@ func (a *Attached) Execute(ctx context.Context) error {
 	return a.serve(ctx)
 }
 
-// check settles the name of the job, and says what is wrong with the program.
+// check determines the job's name, and returns the mistakes in the program.
 func (a *Attached) check() error {
 	e := a.env
 	if e.JobName != "" {
@@ -73,7 +73,7 @@ func (a *Attached) serve(ctx context.Context) error {
 	return s.run(ctx)
 }
 
-// generations is what a program does for the generations of a job.
+// generations runs a program's functions for each generation of the job that it attaches to.
 type generations struct {
 	a         *Attached
 	addresses *slot.Addresses
@@ -129,7 +129,7 @@ func (s *generations) stop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// log says something once, until there is something else to say.
+// log logs a text unless it is the same as the previous one.
 func (s *generations) log(text string) {
 	if text != s.logged {
 		s.a.env.Log.Warn(text, "job", s.a.Job)

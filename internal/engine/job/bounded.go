@@ -16,7 +16,7 @@ import (
 // progressEvery is the least time between two lines about progress.
 const progressEvery = 5 * time.Second
 
-// endWatch follows a job that somebody expects to end (docs/simple-mode.md, S28).
+// endWatch follows a job that is expected to end (docs/simple-mode.md, S28).
 type endWatch struct {
 	progress   string
 	progressAt time.Time
@@ -61,8 +61,8 @@ func stuck(what string, why *holdfastv1.Error) error {
 	return &obstacleError{&slot.FatalError{Reason: why.GetReason(), Message: what + ": " + why.GetMessage()}}
 }
 
-// retryInput resumes a bounded job that its files have suspended, because whoever starts its program again has probably mended them. It
-// accepts no gap. If it fails, the program ends with the job's problem as before.
+// retryInput resumes a bounded job that was suspended because of its files, since a user who restarts the program has probably
+// repaired them. It accepts no gap. If it fails, the program ends with the job's problem.
 func (r *reporter) retryInput(ctx context.Context) {
 	job, _ := r.describe(ctx, r.addresses.At(0))
 	why := job.GetReason()

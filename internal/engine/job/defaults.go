@@ -9,9 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// defaults are what the configuration file and the environment say of jobs. They
-// count where the program says nothing; what they do not have either is left to
-// the server.
+// defaults are the settings for jobs from the configuration file and the environment. The program's own settings override them, and
+// the server's defaults fill the gaps.
 type defaults struct {
 	job config.Job
 	set func(key string) bool
@@ -19,8 +18,8 @@ type defaults struct {
 	notes []string
 }
 
-// readDefaults takes what the file that HOLDFAST_CONFIG names, and the variables of
-// the keys of jobs, have said. See docs/configuration.md.
+// readDefaults reads the settings for jobs from the file that HOLDFAST_CONFIG names, and from environment variables. See
+// docs/configuration.md.
 func (e *Environment) readDefaults(r *config.Result) {
 	for _, p := range r.Problems {
 		e.Problem(fmt.Errorf("configuration: %w", p))
@@ -38,7 +37,7 @@ func (e *Environment) readDefaults(r *config.Result) {
 	e.CopyBytes, e.FlushDelay = int(e.defaults.job.WorkingCopy), e.defaults.job.FlushMaxDelay
 }
 
-// readCheckpointing takes what is said of execution.checkpointing.*.
+// readCheckpointing reads the keys execution.checkpointing.*.
 func (e *Environment) readCheckpointing() {
 	d := e.defaults
 	if d.set("execution.checkpointing.interval") {
@@ -94,7 +93,7 @@ func (e *Environment) stateBackend() *holdfastv1.StateBackend {
 	return b
 }
 
-// restoreFrom returns what the configuration says; nil: nothing. Without a path it is for the state of the last job of the name.
+// restoreFrom returns the configured restore, or nil. Without a path, it applies to the state of the last job with the same name.
 func (d defaults) restoreFrom() *holdfastv1.RestoreFrom {
 	r := d.job.Recovery
 	if r.Path == "" && !r.IgnoreUnclaimed {

@@ -81,8 +81,8 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 // come before Welcome, which could tell of another.
 const maxRequest = 4 << 20
 
-// refuseLarge returns a unary interceptor that says of a request what the node would: of
-// one above twice the limit the node's transport says it, without a reason.
+// refuseLarge is a unary interceptor that refuses an oversized request as the node would. Above twice the limit, the node's transport
+// would refuse it without a reason.
 func refuseLarge(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	m, ok := req.(proto.Message)
 	if !ok {

@@ -68,7 +68,7 @@ func FromProcess() *Environment {
 	return e
 }
 
-// Complete fills in what neither the process nor the program has set, and reads the credentials.
+// Complete fills in the settings that neither the process nor the program has set, and reads the credentials.
 func (e *Environment) Complete() {
 	if e.ProcessID == "" {
 		e.ProcessID = slot.RandomID()
@@ -111,7 +111,7 @@ func (e *Environment) logNotes() {
 	}
 }
 
-// readSettings reads what variables and the configuration say of the job and of this process.
+// readSettings reads the settings of the job and of this process from variables and the configuration.
 func (e *Environment) readSettings(getenv func(string) string, configured *config.Result) {
 	e.SubmissionID, e.ProcessID, e.JobName = getenv("HOLDFAST_SUBMISSION_ID"), getenv("HOLDFAST_PROCESS_ID"), getenv("HOLDFAST_JOB_NAME")
 	e.readDefaults(configured)

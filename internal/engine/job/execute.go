@@ -24,8 +24,7 @@ const (
 	// guessAfter is how long a program that names no node waits for an answer before it
 	// says which one it tries.
 	guessAfter = time.Second
-	// maxMessage is above what any host sends: the limit of a message and what
-	// lies around it.
+	// maxMessage is above the size of any host's message, including its framing.
 	maxMessage = 16 << 20
 )
 
@@ -70,7 +69,7 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 	}
 }
 
-// executeOnce works for one generation of the job, from its submission to its end or that of the job.
+// executeOnce runs one generation of the job, from its submission until the generation or the job ends.
 func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses, request *holdfastv1.SubmitRequest) error {
 	spec := request.GetSpec()
 	submitted, err := e.submit(ctx, addresses, request)
@@ -143,7 +142,7 @@ func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, req
 	}
 }
 
-// settleSinks takes what the cluster has of the sinks. A node of an earlier release does not say.
+// settleSinks adopts the sinks' specifications as the cluster has stored them. A node of an earlier release does not return them.
 func (e *Environment) settleSinks(spec *holdfastv1.JobSpec) {
 	for _, o := range spec.GetOperators() {
 		for _, n := range e.Nodes {
@@ -169,7 +168,8 @@ func (e *Environment) submitTo(ctx context.Context, address string, request *hol
 	return answer, err
 }
 
-// mayTryAgain: sending the same submission again is safe whatever became of it.
+// mayTryAgain reports whether a call may be repeated after this error. Repeating a submission is safe, whatever became of the first
+// one.
 func mayTryAgain(err error) bool {
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded:

@@ -21,7 +21,7 @@ const (
 // for another release.
 type health struct {
 	mu sync.Mutex
-	// readyAt is zero while nobody has admitted the program.
+	// readyAt is zero until the cluster has admitted the program.
 	readyAt time.Time
 }
 
@@ -42,7 +42,7 @@ func (h *health) ready() bool {
 
 func (h *health) isReady() bool { return !h.readyAt.IsZero() && !time.Now().Before(h.readyAt) }
 
-// admitted: the cluster has taken the submission.
+// admitted notes that the cluster has accepted the submission.
 func (h *health) admitted() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -51,8 +51,8 @@ func (h *health) admitted() {
 	}
 }
 
-// standsBy: another release has the job. One that failed on trial is not ready, or its
-// deployment would end the release that took its place.
+// standsBy notes that another release has the job. A release that failed on trial is not ready, or its deployment would stop the
+// release that replaced it.
 func (h *health) standsBy(failed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -62,7 +62,7 @@ func (h *health) standsBy(failed bool) {
 	}
 }
 
-// began: an attempt of a subtask.
+// began notes that an attempt of a subtask has begun.
 func (h *health) began() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -71,7 +71,7 @@ func (h *health) began() {
 	}
 }
 
-// failed: an attempt did.
+// failed notes that an attempt has failed.
 func (h *health) failed() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

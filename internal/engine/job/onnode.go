@@ -16,7 +16,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Limits of what one program in the simple mode can make a node do.
+// Limits on the work that one program in the simple mode can give a node.
 const (
 	// maxSlots is the most subtasks that a node runs for the program.
 	maxSlots = 256

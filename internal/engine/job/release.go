@@ -29,7 +29,7 @@ const (
 	minStandBy, maxStandBy = 5 * time.Second, 15 * time.Second
 )
 
-// submission is what the environment says of one act of submitting, beside its id.
+// submission has the details that the environment gives about a submission, besides its id.
 type submission struct {
 	release  string
 	fresh    bool
@@ -37,7 +37,7 @@ type submission struct {
 	dropped  []string
 }
 
-// readSubmission reads HOLDFAST_RELEASE and what `holdfast run` passes on.
+// readSubmission reads HOLDFAST_RELEASE and the variables that `holdfast run` sets.
 func readSubmission(getenv func(string) string) (submission, error) {
 	s := submission{release: getenv("HOLDFAST_RELEASE")}
 	var problems []error
@@ -74,8 +74,7 @@ func (e *Environment) findRelease() (err error) {
 	return err
 }
 
-// programRelease names the code of this program: the commit that it was built from, where
-// that says everything, else a hash of the executable.
+// programRelease names this program's code. It returns the commit of a clean build, or else a hash of the executable.
 func programRelease() (string, error) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		if revision := cleanRevision(info); revision != "" {
@@ -148,7 +147,7 @@ type standby struct {
 	heard func()
 }
 
-// wait logs once what the cluster says, with the command that goes back, and returns when the cluster may be asked again.
+// wait logs the cluster's refusal once, with the command for a rollback, and returns when the cluster may be asked again.
 func (s *standby) wait(ctx context.Context, err error) {
 	if s.pause == 0 {
 		s.heard()

@@ -24,8 +24,8 @@ const (
 	reportTimeout           = 5 * time.Second
 )
 
-// reporter logs what only the cluster knows of a job, and a program could otherwise wait
-// for without a word: a program that is not there, a sink whose topic does not exist, a suspended job.
+// reporter logs the problems of a job that only the cluster knows: a missing program, a sink whose topic does not exist, or a
+// suspension. The program would otherwise wait in silence.
 type reporter struct {
 	env       *Environment
 	addresses *slot.Addresses
@@ -35,7 +35,7 @@ type reporter struct {
 	// its parts.
 	busy      *atomic.Int32
 	publishes bool
-	// looksAtSizes is that of the slots: another process may have had the value that became too large.
+	// looksAtSizes is shared with the slots, because the value that became too large may have been in another process.
 	looksAtSizes *atomic.Bool
 	// boundedFiles is set if this process reads files to an end, and quiet if another reporter logs the problems of the job.
 	boundedFiles, quiet bool

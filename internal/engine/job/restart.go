@@ -8,9 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// restartStrategy returns the program's, else the configured one, else nil: then the
-// server decides. It is asked for when the whole program is known, because the
-// strategy that is not named depends on the checkpoints.
+// restartStrategy returns the program's strategy, or else the configured one, or else nil, which leaves the choice to the server. Call
+// it when the whole program is known, because the default strategy depends on the checkpoints.
 func (e *Environment) restartStrategy() *holdfastv1.RestartStrategy {
 	if e.Restart != nil {
 		return e.Restart
@@ -30,7 +29,7 @@ func (e *Environment) restartStrategy() *holdfastv1.RestartStrategy {
 	}
 }
 
-// unnamedStrategy returns the one that applies by itself, if options of it are set.
+// unnamedStrategy returns the default strategy if any of its options are set.
 func (d defaults) unnamedStrategy(checkpoints bool) *holdfastv1.RestartStrategy {
 	switch {
 	case checkpoints && d.setAny("restart-strategy.exponential-delay."):

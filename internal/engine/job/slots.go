@@ -15,7 +15,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// runSlots runs every slot until the job ends. The job needs so many streams for these operators, or 0: the node does not say.
+// runSlots runs every slot until the job ends. streams is how many streams the job needs for these operators, or 0 if the node does
+// not say.
 func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, nodes []*chain.Node, r *reporter, streams int) error {
 	cfg := slot.Config{
 		Dial: e.dial, Addresses: r.addresses, JobID: r.jobID, ProcessID: e.ProcessID, Convoy: new(reading.Convoy), Process: e.process(), LogLines: e.LogLines,
@@ -66,7 +67,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 				ended, err = slot.New(cfg).Run(ctx)
 			}
 			results[i] = slotResult(ended, err)
-			// One slot knows the end of the job as well as all of them.
+			// Once one slot has seen the end of the job, the others need not wait for it.
 			cancel(errJobOver)
 		})
 	}

@@ -35,7 +35,7 @@ type windowAccumulators struct {
 	waiting []newValue
 	keys    []openKey
 	byEntry map[workingcopy.Entry]int
-	// called are the waiting values of the current call, and made is what the program has answered.
+	// called has the waiting values of the current call, and made has the program's answer.
 	called  []int
 	made    [][]byte
 	scratch []byte
@@ -68,7 +68,7 @@ type openKey struct {
 	offset int
 }
 
-// windowContent is what a result is computed from: an accumulator or nil, and the values that are still to be added to it.
+// windowContent is the input of a result: an accumulator or nil, and the values that are still to be added to it.
 type windowContent struct {
 	accumulator []byte
 	values      []Row
@@ -198,7 +198,7 @@ func (w *windowAccumulators) windowsOf(place int64) (from, to int64) {
 	return (place/slide+1)*slide - size, (place+size)/slide*slide - size
 }
 
-// following returns the start of the window after the one that begins at start.
+// following returns the start of the next window.
 func (w *windowAccumulators) following(start int64) int64 {
 	switch {
 	case w.aligned == nil:

@@ -35,14 +35,14 @@ type Place struct {
 	Subtask, Parallelism int
 	Attempt              uint64
 	Restored             bool
-	// Chain tells this attempt of this subtask from all others of the graph.
+	// Chain is a number that is unique to this attempt of this subtask within the graph.
 	Chain          uint64
 	OperatorStates [][]byte
 	// CustomParallelism is by output.
 	CustomParallelism map[uint32]uint32
 	// Receivers are the uids of the operators that the chain sends records to, in other subtasks.
 	Receivers []string
-	// Probe takes what the program reports about the operator. It is nil for a source.
+	// Probe receives the program's reports about the operator. It is nil for a source.
 	Probe       *probe.Attempt
 	OperatorUID string
 }

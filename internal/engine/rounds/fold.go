@@ -19,7 +19,7 @@ import (
 type remoteFold struct {
 	remoteContents
 	fn *Function
-	// typ is that of the accumulators.
+	// typ is the type of the accumulators.
 	typ     string
 	waiting []waitingValue
 	// The following buffers are reused.
@@ -239,7 +239,7 @@ func (f *remoteFold) keep(d fold, acc []byte) error {
 	return f.stored.Save(parts)
 }
 
-// failed finds the value with which a call has failed: the function gets those of that part again, one at a time.
+// failed finds the value at which a call has failed, by passing the values of that part to the function again, one at a time.
 func (f *remoteFold) failed(folds []fold, err error) error {
 	thrown, ok := errors.AsType[*chain.Failure](err)
 	if !ok {

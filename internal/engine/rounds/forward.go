@@ -23,7 +23,7 @@ func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, a
 	}
 }
 
-// passOn makes what sends the i-th current record on all edges.
+// passOn returns the function that sends record i of the current run on all edges.
 func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
 	tap := b.Task.Tap(b.Runtime.OperatorUID())
 	var edges []*slot.SinkOutput

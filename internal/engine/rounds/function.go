@@ -30,10 +30,10 @@ type remoteFunction struct {
 	task     *task
 	here     chain.Place
 	states   []state.Raw
-	// outputs are by their numbers; nil where nobody takes one.
+	// outputs are indexed by their numbers. An output that no operator reads is nil.
 	outputs []func(Row) error
 	batch   Batch
-	// causes are those of the rows of the batch, and firsts has the first row of each key.
+	// causes has the cause of each row of the batch, and firsts has the first row of each key.
 	causes, firsts []int
 	labels         labels
 	keys           keyList
@@ -77,7 +77,7 @@ func (in *input) copyOfFirst(n int) input {
 	return input{slices.Clone(in.rows[:n]), slices.Clone(in.causes[:n]), slices.Clone(in.times[:n]), slices.Clone(in.labels[:min(n, len(in.labels))])}
 }
 
-// declare adds the states of a function to its operator. contents has what the operator states begin with.
+// declare adds a function's states to its operator. contents has the initial contents of the operator states.
 func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][]byte, err error) {
 	op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers
 	if fn.Timers && !op.Keyed {
@@ -101,7 +101,7 @@ func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][
 	return states, contents, nil
 }
 
-// openRemoteFunction makes the operator of a function, and what is after its outputs.
+// openRemoteFunction builds the operator of a function, and the operators after its outputs.
 func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed bool, outputs []*chain.Output[Row]) (*remoteFunction, error) {
 	c := &remoteFunction{fn: fn, op: b.Context(n, keyed), here: b.Place(n.UID), seed: maphash.MakeSeed(), reads: map[StateOfKey]int{}}
 	c.task = taskOf(c.op)
@@ -141,7 +141,7 @@ func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed boo
 	return c, c.keepTime(b, n)
 }
 
-// placeOf tells a function of the program where it runs.
+// placeOf returns the place at which a function of the program runs.
 func placeOf(op *chain.Operator) Place {
 	return Place{
 		JobID: op.Runtime.JobID(), JobName: op.JobName(), Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(),
@@ -174,7 +174,7 @@ func (c *remoteFunction) snapshot(checkpoint uint64) (states []*holdfastv1.Opera
 	return states, nil
 }
 
-// argument makes what takes the rows of one.
+// argument returns the function that takes the rows of one argument.
 func (c *remoteFunction) argument(b *chain.Builder, argument int, keyed bool) func(Row) error {
 	if c.fn.Sink {
 		return c.sink(b)
@@ -269,7 +269,7 @@ func (c *remoteFunction) watermark() int64 {
 	return min(c.op.Time.Watermark, c.ceiling)
 }
 
-// enter makes a row of the batch the one in hand.
+// enter makes a row of the batch the current one.
 func (c *remoteFunction) enter(row int) {
 	c.here.Enter()
 	c.task.enter(c.causes[row], c.batch.Times[row])
@@ -345,7 +345,7 @@ func (c *remoteFunction) findKeys() error {
 	return nil
 }
 
-// changed blames a change that has failed on the last row of its key: nobody knows which one has made it.
+// changed blames a failed change of state on the last row of its key, because the row that made the change is unknown.
 func (c *remoteFunction) changed(key int, err error) error {
 	if err == nil {
 		return nil
@@ -408,7 +408,7 @@ func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error
 	return c.task.blame(c.outputs[output](r))
 }
 
-// sink makes what takes the rows of a function with effects outside. They are held back as the lines of Print are.
+// sink returns the function that takes the rows for a function with external effects. They are held back like the lines of Print.
 func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
 	out := &slot.Output{W: c}
 	b.Task.Sinks = append(b.Task.Sinks, out)

@@ -20,7 +20,7 @@ import (
 // Graph adds the operators of a plan to a graph. All its streams carry rows.
 type Graph struct {
 	graph *chain.Graph
-	// takes has, for each source, what makes the function that gives the i-th record of a run to the first operator.
+	// takes has a builder for each source. It returns the function that passes record i of a run to the first operator.
 	takes map[*chain.Node]func(b *chain.Builder) (func(i int) error, error)
 	// tasks counts the tasks that have been built.
 	tasks atomic.Uint64
@@ -39,7 +39,7 @@ func (g *Graph) NewChain() uint64 { return g.tasks.Add(1) }
 // Reader makes, for each attempt, the function that turns the i-th record of a run into a row.
 type Reader = func() func(run *slot.Run, i int) Row
 
-// settle gives the operator of a stream what the plan says of it.
+// settle applies a step's settings to the operator of a stream.
 func (g *Graph) settle(step Step, s *chain.Stream[Row]) *chain.Stream[Row] {
 	g.settleNode(step, s.Node)
 	return s.Returns(Rows{})

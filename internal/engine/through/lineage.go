@@ -20,10 +20,10 @@ const (
 	maxOrigins = 500
 )
 
-// originJob is as much of the id of a job as tells it from others.
+// originJob returns enough of a job's id to tell the job from others.
 func originJob(id string) string { return fmt.Sprintf("%-*.*s", jobSize, jobSize, id) }
 
-// originKey is that of a job in the state: a number by which jobs are in order, and the job.
+// originKey returns a job's key in the state: a number that orders the jobs, and the job.
 func originKey(number int, job string) string {
 	return fmt.Sprintf("%0*d%s", originDigits, number, job)
 }
@@ -40,8 +40,8 @@ func setAfter(b []byte, checkpoint uint64) { binary.BigEndian.PutUint64(b[1+jobS
 
 var errForeign = errors.New("something else has written it to the topic: give Through a topic of its own")
 
-// lineage knows the jobs whose records belong to this one. A job that begins from a snapshot of another one reads on in the topic
-// of that one, up to the cut of the snapshot: what the other one put out after it, it emits itself.
+// lineage knows the jobs whose records belong to this job. A job that starts from another job's snapshot reads that job's records up
+// to the snapshot's cut, and emits the later ones itself.
 type lineage struct {
 	job string
 	// before are the cuts of jobs before this one.

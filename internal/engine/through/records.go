@@ -96,7 +96,7 @@ func (p *recordWriter[T]) add(v T) error {
 	return p.out.Put(r)
 }
 
-// cut notes the barrier that what follows comes after.
+// cut notes the checkpoint whose barrier the following records come after.
 func (p *recordWriter[T]) cut(checkpoint uint64) ([]*holdfastv1.OperatorState, error) {
 	if checkpoint > 0 { // 0 is the end of the source
 		setAfter(p.room, checkpoint)
@@ -104,7 +104,7 @@ func (p *recordWriter[T]) cut(checkpoint uint64) ([]*holdfastv1.OperatorState, e
 	return nil, nil
 }
 
-// readThrough makes the head of a chain that reads what was passed to its topic.
+// readThrough builds the head of the chain that reads the topic.
 func readThrough[T any](b *chain.Builder, o *chain.Output[T]) (func(*slot.Run) (int, error), error) {
 	here := b.Place(o.Node.UID)
 	jobs := &lineage{job: originJob(b.Runtime.JobID())}

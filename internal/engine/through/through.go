@@ -45,15 +45,15 @@ func Add[K, T any](s *chain.KeyedStream[K, T], topic Topic) *chain.KeyedStream[K
 	return &chain.KeyedStream[K, T]{Base: out, Selector: s.Selector, By: &by}
 }
 
-// topicSink is the sink into a topic. What the job guarantees is known when the job is complete.
+// topicSink is the sink that writes the topic. Its guarantee is known only once the job is complete.
 type topicSink struct {
 	env   *chain.Graph
 	topic Topic
-	// source is the uid of what reads it.
+	// source is the uid of the source that reads the topic.
 	source string
 	// check reports whether values can be written.
 	check func() error
-	// ended: everything is published that will ever be.
+	// ended is set once all records that the topic will ever get are published.
 	ended atomic.Bool
 }
 

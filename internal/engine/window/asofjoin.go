@@ -28,7 +28,7 @@ type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	stamps *provisional.Results
 }
 
-// joinTimers is followed by the time of values that have come behind the watermark.
+// joinTimers starts the name of a timer for values that have arrived behind the watermark. Their time follows it.
 const joinTimers = "join:"
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {

@@ -29,7 +29,7 @@ const (
 	byCount
 )
 
-// fields returns how many of those of a Part are kept.
+// fields returns how many fields of a Part are stored.
 func (k windowKind) fields() int {
 	return map[windowKind]int{byTime: 1, bySession: sessionFields, byCount: 4}[k]
 }

@@ -16,7 +16,7 @@ const (
 // Weeks returns windows that begin on Mondays.
 func Weeks() Assigner { return Assigner{size: week, slide: week, weeks: true} }
 
-// Months returns windows of so many months of the calendar, counted from January.
+// Months returns windows of the given number of calendar months, counted from January.
 func Months(months int, processing bool) Assigner {
 	return Assigner{months: months, processing: processing}
 }

@@ -20,7 +20,7 @@ type Contents[T, V any] interface {
 	Accumulate(dst, old []byte, v T, place int64) ([]byte, error)
 	// Merge appends the combined accumulator of several parts to dst.
 	Merge(dst []byte, parts []Part) ([]byte, error)
-	// SetAside returns what is stored for a provisional value, which stays out of all accumulators until it is final.
+	// SetAside returns the stored form of a provisional value, which stays out of all accumulators until it is final.
 	SetAside(v T) ([]byte, error)
 	// Include is Accumulate for a value that was set aside.
 	Include(dst, old []byte, in provisional.Input) ([]byte, error)
@@ -54,7 +54,7 @@ func withInputs(parts []Part, inputs []provisional.Input) []Part {
 	return all
 }
 
-// include appends the accumulator old, merged with that of a value which was set aside.
+// include merges the accumulator old with the accumulator of a value that was set aside, and appends the result.
 func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in provisional.Input) ([]byte, error) {
 	if old == nil {
 		return append(dst, in.Data...), nil
@@ -176,7 +176,7 @@ func (a *Aggregated[T, ACC, OUT]) Result(parts []Part, inputs []provisional.Inpu
 // Drop implements Contents.
 func (a *Aggregated[T, ACC, OUT]) Drop(int64, int64) error { return nil }
 
-// Reduced keeps what a ReduceFunction has made of the values.
+// Reduced stores the result of a ReduceFunction over the values.
 type Reduced[T any] struct {
 	Fn    aggregate.Reducer[T]
 	codec statecodec.Codec[T]

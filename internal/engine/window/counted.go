@@ -1,6 +1,6 @@
 package window
 
-// countWindows are windows by count. Blocks of values take the place of slices, and the numbers of the values that of times.
+// countWindows are windows by count. They use blocks of values as slices, and the values' numbers as times.
 type countWindows[T, V any] struct {
 	*openWindows[T, V]
 	size, slide, block int64

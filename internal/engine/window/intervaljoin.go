@@ -32,7 +32,7 @@ type intervalJoin[K, L, R, OUT any] struct {
 	rightKept int64
 	inputs    *provisional.Inputs
 	stamps    *provisional.Results
-	// step: values are given up at multiples of it, so that not each one needs a timer.
+	// Values are given up at multiples of step, so that not every value needs a timer.
 	step int64
 }
 
@@ -99,7 +99,7 @@ func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	return j.time.RegisterEventTimeTimer(at)
 }
 
-// arrival is what a join is to do with the current value.
+// arrival says how a join treats the current value.
 type arrival struct {
 	provisional.Admission
 	at int64
@@ -334,7 +334,7 @@ func (j *intervalJoin[K, L, R, OUT]) takeBackRight(at int64, n uint64) error {
 	})
 }
 
-// OnTimer removes withdrawn values, emits left values without a partner, and gives up what has expired.
+// OnTimer removes withdrawn values, emits left values without a partner, and gives up expired values.
 func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
 	j.stamps.Begin()
 	withdrawn, _, err := j.inputs.OnTimer(timer)

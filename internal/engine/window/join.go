@@ -25,8 +25,8 @@ func (f *Pairing[L, R, OUT]) put(left L, right *R, out *chain.Collector[OUT]) er
 	return err
 }
 
-// emit joins one pair as a unit that fails on its own. at has the time and the label of what it makes. window is nil unless the join has
-// windows.
+// emit joins one pair, as a unit that fails on its own. at has the time and the label of the results. window is nil unless the join
+// has windows.
 func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at chain.OutputTime, window *Window, out *chain.Collector[OUT]) error {
 	before := op.Task.OutputAt
 	defer op.Time.PutOutAt(before)
@@ -54,7 +54,7 @@ func plainAt(at int64) chain.OutputTime {
 	return chain.OutputTime{Ms: at, Set: true, Label: slot.Plain}
 }
 
-// The first byte of a join's provisional input says on which side it has come.
+// The first byte of a join's provisional input names its side.
 const leftSide, rightSide = 0, 1
 
 // storedAt returns the data of a provisional input whose value is in the timeline of a side, with a number.

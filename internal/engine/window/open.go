@@ -15,9 +15,9 @@ import (
 type openWindows[T, V any] struct {
 	StoredParts
 	contents Contents[T, V]
-	// deferred is contents, if that adds values later; else nil.
+	// deferred is the same as contents if that adds values later, and otherwise nil.
 	deferred DeferredContents
-	// typ is that of the accumulators.
+	// typ is the type of the accumulators.
 	typ        string
 	time       *chain.TimerService
 	early      *chain.TimerService
@@ -41,7 +41,7 @@ type openWindows[T, V any] struct {
 	pair [2]Part
 }
 
-// windowResult is what a window has made of its values.
+// windowResult is the result of one window.
 type windowResult[V any] struct {
 	window Window
 	value  V
@@ -58,7 +58,7 @@ type occasion struct {
 
 var firstResult occasion
 
-// originOf returns what tells the results of a window from those of the key's other windows.
+// originOf returns the place that tells a window's results from those of the key's other windows.
 func originOf(w Window) stamp.Place { return stamp.Place{w.Start, w.End} }
 
 // The type of accumulators is a part of the state's name: one of another type is another state, which nodes do not drop unasked.
@@ -154,7 +154,7 @@ func (o *openWindows[T, V]) keepUntil(expiry int64) error {
 	return o.time.Set(slot.DataTime, Later(expiry, o.grace), true)
 }
 
-// closedParts are those of a key that are kept only for revisions.
+// closedParts are the parts of a key that are kept only for revisions.
 type closedParts struct {
 	parts, bytes int
 	// first is the earliest of their expiries.

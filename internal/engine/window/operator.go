@@ -9,12 +9,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// operator is the function after all windows: T are the values, V what a window makes of them, and OUT what is put out.
+// operator is the function of every kind of window. T is the type of the values, V that of a window's result, and OUT that of the
+// output.
 type operator[K, T, V, OUT any] struct {
 	plan     Plan
 	selector func(T) K
-	// begin makes what belongs to one attempt: what is kept of the values, and what emits a result. function is the program's, if it
-	// is called with results, and may have Open and Close.
+	// begin creates the parts that belong to one attempt: the contents, which store the values, and the finisher, which emits a
+	// result. function is the program's window function, if there is one; it may have Open and Close.
 	begin func() (c Contents[T, V], finish Finisher[K, V, OUT], function any)
 
 	finish   Finisher[K, V, OUT]
@@ -29,15 +30,16 @@ type operator[K, T, V, OUT any] struct {
 // Finisher emits the result of a window.
 type Finisher[K, V, OUT any] func(key K, w Window, value V, out *chain.Collector[OUT]) error
 
-// windowsOf is what slices, sessions and counted windows differ in. Results go to openWindows.
+// windowsOf has the rules in which slices, sessions and count windows differ. Their results go to openWindows.
 type windowsOf[T any] interface {
 	// take adds a value. It returns false if it is late.
 	take(v T) (inTime bool, err error)
-	// over gives the results of what is complete with a ms, and forgets what nobody needs any more. With byData it only forgets.
+	// over emits the windows that are complete at the given ms, and forgets the parts that are no longer needed. With byData it only
+	// forgets.
 	over(at int64, byData bool) error
 	// revised gives the pending revision that a timer names.
 	revised(window string) error
-	// soFar gives the results of windows that changed and are not complete. window is what follows earlyTimers in the timer's name.
+	// soFar emits early results of the open windows that have changed. window is the rest of the timer's name after earlyTimers.
 	soFar(window string) error
 }
 

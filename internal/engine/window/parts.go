@@ -14,7 +14,8 @@ type Part struct {
 	Start, end int64
 	// first and last are the times of values that are counted.
 	first, last int64
-	// changed: early results have not had it yet. Of a session that the watermark has closed: its revision is pending.
+	// changed is set if no early result has the part's current value. For a session that the watermark has closed, it means that a
+	// revision is pending.
 	changed bool
 	// unstored is set for a slice that has only provisional inputs, and so no accumulator.
 	unstored bool

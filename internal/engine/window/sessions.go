@@ -212,7 +212,8 @@ func (s *sessionWindows[T, V]) inputsChanged(at int64, had bool) error {
 	return errors.Join(err, s.Save(parts))
 }
 
-// renew sees to the next result of a session whose provisional inputs have changed. The note of its own shape marks it as stale.
+// renew schedules the next result of a session whose provisional inputs have changed. A note of the session's own shape marks it as
+// stale.
 func (s *sessionWindows[T, V]) renew(w Window, reached int64) (err error) {
 	switch {
 	case w.Fires(reached):
@@ -391,8 +392,8 @@ func (s *sessionWindows[T, V]) soFar(string) error {
 	return s.Save(parts)
 }
 
-// mergeSessions finds the sessions that a new one overlaps or touches: those from first on, before next, become one with it. Sessions are in
-// order, and none of them touches another.
+// mergeSessions finds the sessions that a new one overlaps or touches, and merges with. They are those from index first up to, but not
+// including, next. The sessions are in order, and none touches another.
 func mergeSessions(sessions []Window, w Window) (joined Window, first, next int) {
 	for first < len(sessions) && sessions[first].End < w.Start {
 		first++

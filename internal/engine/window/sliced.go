@@ -172,7 +172,7 @@ func (s *slicedWindows[T, V]) named(window string) ([]Part, Window, error) {
 	return parts, w, err
 }
 
-// replace withdraws what a window has given so far, and gives its result as a revision.
+// replace withdraws a window's earlier results, and emits its result as a revision.
 func (s *slicedWindows[T, V]) replace(parts []Part, w Window, why occasion) error {
 	s.withdraw(w)
 	why.revision = &Revision{}

@@ -158,7 +158,7 @@ func merged[R any](update *R, merge func(former, update R) (R, error), read func
 	return &row, err
 }
 
-// newestRow returns that of the current key, nil if it has none.
+// newestRow returns the newest row of the current key, or nil.
 func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
 	row, found, err := j.row.Get(true)
 	if err != nil || !found {

@@ -32,7 +32,7 @@ func (l *timeline[V]) key(at int64, n uint64) []byte {
 
 func (l *timeline[V]) put(at int64, n uint64, v V) error { return l.values.Put(l.key(at, n), v) }
 
-// add puts a value of a window, the n-th of its slice. In strict time the number tells the order of arrival instead.
+// add stores a window's value, which is the n-th of its slice. In strict time, n is the order of arrival instead.
 func (l *timeline[V]) add(at int64, n uint64, v V) error {
 	if rt := l.op.Runtime; rt.StrictTime() {
 		n = rt.NextNumber()
@@ -75,8 +75,8 @@ func (l *timeline[V]) following(at int64, places []string) (next uint64, err err
 	return next, nil
 }
 
-// places returns the keys of the values from one time to another, both included. All values of the key come into the working copy, and stay
-// there in order: a record costs what it reads, however many others wait.
+// places returns the map keys of the values from one time to another, both included. All values of the current key are fetched and
+// kept in order, so a record costs only the values that it reads.
 func (l *timeline[V]) places(from, to int64) (workingcopy.Entry, []string, error) {
 	e, err := l.values.Whole()
 	if err != nil {
