@@ -113,7 +113,8 @@ func (u *Buffer) Await(bytes int64) error {
 	return nil
 }
 
-// Keep records memory that a reader needs for as long as a file is open. It counts like state, and the error is that of [Account.Err].
+// Keep charges the job for memory that a reader needs for as long as a file is open. Those bytes count against the budget as the job's
+// state does. Keep returns an *Excess once the job must stop.
 func (u *Buffer) Keep(bytes int64) error {
 	if u == nil {
 		return nil

@@ -60,7 +60,7 @@ func TestAwait_ReadersThatGrowTakeTurns(t *testing.T) {
 			if sum := held.Add(bytes); sum > 640+800/8 {
 				t.Errorf("the readers hold %d bytes, want one large record and an eighth of the budget", sum)
 			}
-			time.Sleep(time.Second) // the clock is synctest's
+			time.Sleep(time.Second) // holds the memory while the other readers ask for theirs; synctest's clock takes no real time
 		}
 		var readers sync.WaitGroup
 		for range 8 {
@@ -115,7 +115,7 @@ func TestAwait_EndsIfTheTurnDoesNotCome(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- hold(t, b, "waiting").Await(500) }()
 		for range 10 {
-			time.Sleep(turnPatience / 2) // the clock is synctest's
+			time.Sleep(turnPatience / 2) // slow progress must not exhaust the other reader's patience; synctest's clock takes no real time
 			require.NoError(t, slow.Await(500))
 		}
 		if len(ended) > 0 {

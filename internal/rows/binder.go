@@ -17,7 +17,8 @@ type Binder struct {
 	follower  []int    // at i+1, the column that last came after column i; at 0, the column that came first
 	values    []Value
 
-	// Alias may be set before the first row. It returns the column for a field whose name is that of no column: an index, NoColumn or Omitted.
+	// Alias finds the column for a field whose name matches no column exactly. It returns the column's index, NoColumn or Omitted.
+	// Set Alias before the first row, or leave it nil.
 	Alias func(name string) int
 
 	// With Alias, index also remembers other names: as NoColumn, as Omitted, or as respelled minus the index of their column.

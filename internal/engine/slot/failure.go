@@ -20,7 +20,7 @@ var (
 	errOver = errors.New("the attempt is over")
 	// errFinished means that the bounded source has ended, and everything is acknowledged.
 	errFinished = errors.New("the attempt is finished")
-	// errDrain means that the program was told to stop.
+	// errDrain ends an attempt because its process is shutting down.
 	errDrain = errors.New("the program is stopping")
 )
 

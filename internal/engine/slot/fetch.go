@@ -100,8 +100,8 @@ func (a *attempt) fetchInRecord() error {
 	return a.inRecord(func(ctx context.Context) error { return a.fetch(ctx, a.waitInRecord) })
 }
 
-// inRecord waits for the host in the middle of a record, and defers the events that must come between two records. A program that is
-// told to stop gets a moment to finish the current record (rule 8.3).
+// inRecord waits for the host in the middle of a record, and defers the events that must come between two records. If the process is
+// shutting down, user code gets a moment to finish the current record (rule 8.3).
 func (a *attempt) inRecord(ask func(context.Context) error) error {
 	if a.stopped != nil {
 		return a.stopped

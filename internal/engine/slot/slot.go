@@ -113,7 +113,7 @@ type Slot struct {
 	log     *slog.Logger
 	inbox   *inbox
 	session *session
-	// drainWithin is how long the slot may wait for pending work once it is told to stop.
+	// drainWithin is how long the slot waits for its pending flushes and output when the process shuts down.
 	drainWithin time.Duration
 	// reportsFor is how long an attempt says which record it takes, at least.
 	reportsFor time.Duration

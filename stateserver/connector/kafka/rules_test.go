@@ -127,7 +127,7 @@ func TestRules_LostCommit(t *testing.T) {
 	seen := 0
 	c.ControlKey(int16(kmsg.EndTxn), func(kmsg.Request) (kmsg.Response, error, bool) {
 		seen++
-		if seen < 2 { // the first is that of the beginning
+		if seen < 2 { // the first transaction only marks the sink's beginning
 			return nil, nil, false
 		}
 		return nil, errors.New("the connection is gone"), true

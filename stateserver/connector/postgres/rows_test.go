@@ -164,7 +164,7 @@ func (d database) equalKeys(t *testing.T) {
 
 func (d database) nullKeys(t *testing.T) {
 	if d.Query(t, "SELECT current_setting('server_version_num')::int < 150000")[0] == "t" {
-		t.Skip("NULLS NOT DISTINCT needs PostgreSQL 15")
+		t.Skip("this server is older than PostgreSQL 15, and cannot create a key that is NULLS NOT DISTINCT")
 	}
 	d.Query(t, `CREATE TABLE sums (a text, b numeric, n int, other int, UNIQUE NULLS NOT DISTINCT (a, b));
 		CREATE TABLE distinct_sums (LIKE sums, UNIQUE (a, b))`)
