@@ -25,7 +25,7 @@ type Number interface {
 	~int | ~int8 | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~float32 | ~float64
 }
 
-// numberReduce is a ReduceFunction that nodes have, too.
+// numberReduce is a built-in ReduceFunction that the nodes can also apply themselves.
 type numberReduce[T Number] struct {
 	op     statevalue.Op
 	name   string
@@ -84,7 +84,7 @@ func (average[IN, N, M]) GetResult(acc M) float64 {
 	return Mean(acc).Sum / float64(Mean(acc).Count)
 }
 
-// folding is an AggregateFunction for numbers in values, which is kept as a number.
+// folding is an AggregateFunction that extracts a number from each value. Its accumulator is a single number.
 type folding[IN any, N Number] struct {
 	name  string
 	value func(IN) N

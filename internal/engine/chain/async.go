@@ -25,7 +25,7 @@ func Async[IN, OUT any](s Input[IN], uid string, capacity int, call func(context
 			}
 			return emit(result)
 		}
-		take := a.call // in a test of functions, which runs everything in one chain
+		take := a.call // a test of functions runs everything in one chain
 		if !direct {
 			b.Runtime.PrefersLongRuns()
 			b.Task.stages, take = append(b.Task.stages, a), a.collect

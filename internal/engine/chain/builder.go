@@ -16,7 +16,7 @@ type Builder struct {
 	log     *slog.Logger
 	Runtime *slot.Runtime
 	Task    *Task
-	// Shared has the operators with several inputs.
+	// Shared caches the operators with several inputs, so that each is built only once.
 	Shared map[any]any
 }
 
@@ -46,7 +46,7 @@ func (b *Builder) Open(op *Operator, fn any) error {
 	return nil
 }
 
-// program makes tasks for slots.
+// program creates the task for each attempt that a slot runs.
 type program struct {
 	jobName  string
 	nodes    map[string]*Node

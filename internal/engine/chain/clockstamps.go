@@ -8,7 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// NoticeClockStamp takes the time of a processing-time timer that has emitted something. That time becomes the output's event time.
+// NoticeClockStamp warns the user if the output of a processing-time timer can reach an operator that uses event time. The timer's
+// time, at, becomes the event time of that output.
 func (t *Timing) NoticeClockStamp(at int64) {
 	const kind = "clock-as-event-time"
 	op := t.Op

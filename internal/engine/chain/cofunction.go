@@ -75,7 +75,7 @@ func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kin
 	return out
 }
 
-// argument takes the values of one of the streams of an operator.
+// argument returns the function that receives the values of one of an operator's two input streams.
 func argument[T any](b *Builder, direct bool, op *Operator, index int, by *Keying[T], call func(T) error) func(T) error {
 	if by == nil {
 		return UnkeyedInput(b, direct, call)

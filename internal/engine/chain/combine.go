@@ -18,8 +18,8 @@ type Combiner[T any] interface {
 
 // Combining is set for an operator whose input may be combined.
 type Combining struct {
-	// New returns a Combiner for the type of the operator's input. It is nil if the operator takes combined records that an earlier
-	// version of the program left in flight, but wants no new ones.
+	// New returns a Combiner for the type of the operator's input. New is nil if senders must not combine values. The operator then
+	// still accepts combined records that an earlier version of the program left in flight.
 	New func() any
 	// Form identifies the windows and the aggregate. An accumulator of another form cannot be merged.
 	Form uint32
@@ -30,7 +30,7 @@ type Combined struct {
 	Form uint32
 	// Others is how many values the record stands for, besides its first.
 	Others int
-	// Accumulator has all of the values.
+	// Accumulator is the aggregate of all the values, including the first.
 	Accumulator []byte
 }
 
@@ -78,13 +78,13 @@ type combiningStage[T any] struct {
 	send     func(v T, more *Combined) error
 
 	groups []group[T]
-	// places has the index of a group by the hash of its key and slice.
+	// places maps the hash of a key and a slice of time to the index of their group.
 	places map[uint64]int
 	seed   maphash.Seed
 	keys   []byte
 }
 
-// group is the values of one key and one slice.
+// group collects the values of one key within one slice of time.
 type group[T any] struct {
 	first          T
 	record, others int
@@ -137,7 +137,7 @@ func (s *combiningStage[T]) process(from, to int) (int, error) {
 	more := &Combined{Form: s.form}
 	for i := range s.groups {
 		g := &s.groups[i]
-		s.task.Record = g.record // which gives the timestamp and the origin
+		s.task.Record = g.record // the current record determines the timestamp and the origin
 		more.Others, more.Accumulator = g.others, g.accumulator[:]
 		if err := s.send(g.first, more); err != nil {
 			return g.record, err

@@ -53,7 +53,7 @@ func hasKey(s sink.Sink) bool {
 	if !isConnectorSink(s) {
 		return false
 	}
-	spec, _ := s.Spec() // isConnectorSink has seen that there is no error
+	spec, _ := s.Spec() // isConnectorSink has already checked the error
 	return spec.Properties[keyProperty] != ""
 }
 
@@ -62,7 +62,7 @@ func Appends(s sink.Sink) bool {
 	if !isConnectorSink(s) {
 		return false
 	}
-	spec, _ := s.Spec() // isConnectorSink has seen that there is no error
+	spec, _ := s.Spec() // isConnectorSink has already checked the error
 	return spec.Connector != ProgramConnector && !hasKey(s)
 }
 
@@ -76,7 +76,8 @@ func (n *Node) hasSourceState() bool {
 	return here || onNodes
 }
 
-// ImpliesCheckpoints reports whether the job has a source or a sink for which it takes checkpoints without being told to.
+// ImpliesCheckpoints reports whether the job has a source or a sink for which it takes checkpoints even if the program does not
+// enable them.
 func (g *Graph) ImpliesCheckpoints() bool {
 	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
 	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.SinkConnector()) }) ||

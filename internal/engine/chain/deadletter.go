@@ -17,10 +17,11 @@ import (
 // headerPrefix starts the names of the headers that say why a record is a dead letter.
 const headerPrefix = "__holdfast.errors."
 
-// deadLetters are the sinks of the records that fail in a chain. The route without a source takes those whose source is not known.
+// deadLetters holds the sinks for records that fail in a chain. The route with an empty source is used for records whose source is
+// unknown.
 type deadLetters map[letterRoute]RecordOutput
 
-// openDeadLetters begins them for this attempt.
+// openDeadLetters opens the dead-letter sinks for this attempt.
 func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, error) {
 	l, opened := deadLetters{}, map[*Node]RecordOutput{}
 	for _, route := range slices.SortedFunc(maps.Keys(nodes), func(x, y letterRoute) int {
@@ -98,8 +99,8 @@ func fanOutBefore(n *Node, seen map[*Node]bool) string {
 	return ""
 }
 
-// newDeadLetter returns a record as it was read, with headers that say where and why it failed. One that comes from a dead-letter
-// topic has only the newest of these.
+// newDeadLetter returns a record as it was read, with headers that say where and why it failed. If the record was itself read from
+// a dead-letter topic, the new headers replace the old ones.
 func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.Record {
 	out := &sink.Record{Key: r.Key, Value: r.Value}
 	if r.TimestampMillis > 0 {

@@ -11,9 +11,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// deadLetterSource is a source that knows where its records can be written to.
+// deadLetterSource is a source that can provide a sink for its own failed records.
 type deadLetterSource interface {
-	// DeadLetterSink is a topic beside those that are read.
+	// DeadLetterSink returns a sink for a topic on the cluster that the source reads.
 	DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) sink.Sink
 }
 
@@ -53,8 +53,8 @@ func (g *Graph) AddDeadLetters() error {
 	return nil
 }
 
-// mayRunIn reports whether code of an operator, be it only its key selector, may run in a chain that begins with head. longest has the heads
-// of the longest chains that the job may have.
+// mayRunIn reports whether any code of operator n, even just its key selector, may run in the chain that begins with head. longest
+// maps each operator to the head of the longest chain that can contain it.
 func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
 	before := map[string]bool{}
 	n.AddBefore(before)
@@ -77,7 +77,7 @@ func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) er
 			return fmt.Errorf("dead letters of source %q: %w", src.UID, err)
 		}
 		place, uid := "", name+"-dead-letters"
-		if a.topic != "" { // it is on the cluster of the source
+		if a.topic != "" { // the topic is on the source's cluster
 			spec, _ := src.Source.Connector.Spec()
 			place = spec.Properties[bootstrapServers]
 		}

@@ -16,7 +16,7 @@ type Output[T any] struct {
 	consumers []consumer[T]
 	// Serializer is nil if the codec is derived from T.
 	Serializer Serializer[T]
-	// assigner makes timestamps from the values; nil: they keep those that they have.
+	// assigner computes a timestamp from each value. If it is nil, values keep their timestamps.
 	assigner func(T, int64) int64
 	// side is set for a side output.
 	side bool
@@ -25,7 +25,7 @@ type Output[T any] struct {
 // opener builds an operator and the operators after it, once for each attempt. direct is set if a stage comes before it.
 type opener[T any] func(b *Builder, direct bool) (func(T) error, error)
 
-// consumer is an input of an operator. Whether it is in the chain of the output is the node's decision.
+// consumer is an operator's input that consumes an output. The node decides whether both are in the same chain.
 type consumer[T any] struct {
 	to    *Node
 	input int
@@ -37,16 +37,16 @@ type consumer[T any] struct {
 	portable *PortableCodec[T]
 }
 
-// Edge is an input of an operator as the job's graph has it.
+// Edge describes one input of an operator in the job graph.
 type Edge struct {
 	From         *Node
 	partitioning holdfastv1.Partitioning
 	// KeyType is the type of the keys, or empty if the input has none.
 	KeyType string
-	// Table is set if it carries the table of a join.
+	// Table is set if the edge carries the table of a join.
 	Table bool
-	// side is set if it carries a side output. provisional is set if its values can be provisional, and stamped if an operator at or
-	// after its end needs their stamps.
+	// side is set if the edge carries a side output. provisional is set if its values can be provisional, and stamped if an
+	// operator at or after its end needs their stamps.
 	side, provisional, stamped bool
 	// Receive builds the function that takes the edge's records from other subtasks. check reports whether their type can be sent.
 	Receive func(b *Builder) (func(value []byte) error, error)
@@ -80,7 +80,7 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 			}
 			return v
 		}}
-		if by != nil { // the key says where values go, whatever was said before
+		if by != nil { // the key overrides any earlier partitioning
 			in.partitioning, in.KeyType, p.partition = by.Partitioning, by.KeyType, nil
 		}
 		in.Receive = func(b *Builder) (func([]byte) error, error) {
@@ -276,7 +276,7 @@ func (n *Node) Receivers(b *Builder) (takes []func(value []byte) error, err erro
 	return takes, nil
 }
 
-// receive makes the head of a chain whose records come from other subtasks.
+// receive builds the head of a chain whose records come from other subtasks.
 func (n *Node) receive(b *Builder) (func(*slot.Run) (int, error), error) {
 	takes, err := n.Receivers(b)
 	if err != nil {
@@ -310,8 +310,8 @@ func (n *Node) receive(b *Builder) (func(*slot.Run) (int, error), error) {
 	}, nil
 }
 
-// input returns the input of an operator for an edge, nil if the program has none. One that runs here for the job of another program
-// has one for all edges.
+// input returns the operator's input for an edge, or nil if the program has no such input. An operator that is attached to another
+// program's job uses the same input for all edges.
 func (n *Node) input(e *holdfastv1.EdgeId) *Edge {
 	switch {
 	case e.GetOperatorUid() != n.UID:
@@ -324,7 +324,7 @@ func (n *Node) input(e *holdfastv1.EdgeId) *Edge {
 	return &n.Inputs[e.GetInput()]
 }
 
-// keyValue returns an encoded key for people, nil for none.
+// keyValue decodes a key for display. It returns nil if there is no key.
 func keyValue(keyType string, key []byte) any {
 	var v any
 	var err error

@@ -83,7 +83,7 @@ func (a *PortableCodec[T]) Serialize(dst []byte, v T) ([]byte, error) { return a
 // Deserialize implements TypeSerializer.
 func (a *PortableCodec[T]) Deserialize(b []byte) (T, error) { return a.Codec.Decode(b) }
 
-// settleKey gives equal numbers equal bytes. A key that equals nothing is refused.
+// settleKey normalizes a key so that equal numbers have equal bytes. It rejects a key that does not equal itself, such as NaN.
 func (a *PortableCodec[T]) settleKey(key []byte, keyType string) error {
 	if keyType != "float64" {
 		return nil

@@ -52,7 +52,7 @@ func DeclareStates[F any](op *Operator, fn F) (err error) {
 	return CloseFunction(f)
 }
 
-// build makes the operator of one attempt, and everything after it.
+// build creates an operator and all operators downstream of it for one attempt.
 func build[IN, OUT, F any](b *Builder, direct bool, out *Output[OUT], by *Keying[IN], fn F, bind func(F, Emitter[OUT], Place) Handler[IN]) (func(IN) error, error) {
 	op, here := b.Context(out.Node, by != nil), b.Place(out.Node.UID)
 	if err := b.Open(op, fn); err != nil {

@@ -13,7 +13,7 @@ import (
 
 // Graph is a job while a program builds it: its operators, the edges between them, and the settings that shape its chains.
 type Graph struct {
-	// Nodes are the operators, each after those whose output it takes.
+	// Nodes lists the operators in topological order: each comes after its inputs.
 	Nodes []*Node
 	// Problems are the mistakes found while the job was built. They are reported when it is executed.
 	Problems []error
@@ -24,7 +24,7 @@ type Graph struct {
 	StrictTime               bool
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
-	// Withdrawals is false for a program in the simple mode whose client does not know them.
+	// Withdrawals is false for a program in the simple mode whose client does not support withdrawals.
 	Withdrawals bool
 	// NeedsWithdrawals is set if the program asks for final results, which a cluster without withdrawals cannot give.
 	NeedsWithdrawals bool

@@ -14,21 +14,22 @@ import (
 
 // Guard lets records fail without ending the attempt, if the job's error actions allow that.
 //
-// The thing that fails is a unit: a record, a timer, a window's result or a join's pair, with all its effects in the chain. Units
-// nest, and the innermost one is undone.
+// Failures are handled per unit. A unit is a record, a timer, a window's result or a join's pair, together with all its effects in
+// the chain. Units nest, and a failure undoes the innermost one.
 type Guard struct {
 	task     *Task
 	policies policies
 	job      string
 	log      *slog.Logger
 	letters  deadLetters
-	// fanOut is the uid of an operator before the chain that may have made several values of a record, or empty.
+	// fanOut is the uid of an operator upstream of the chain that may emit several values for one record. It is empty if there is
+	// no such operator.
 	fanOut string
 
 	// failed has the run's failed records. Some of them have failed during collection, before their turn.
 	failed map[int]*slot.RecordError
-	// The first depth marks say where the open units began; the others are spare. undo has the steps that take back changes of
-	// operator state.
+	// marks[:depth] record where the open units began, and the remaining marks are kept for reuse. undo holds the functions that
+	// revert changes to operator state.
 	marks []*Mark
 	depth int
 	undo  []func()
@@ -51,14 +52,15 @@ type Mark struct {
 // Try runs a unit once. It returns the failure of user code, or an error that ends the attempt.
 type Try func() (failed *slot.RecordError, err error)
 
-// ErrEndedAttempts is the failure of a record that the cluster has found to end one attempt after another.
+// ErrEndedAttempts is the failure of a record that, according to the cluster, has ended several attempts in a row.
 var ErrEndedAttempts = errors.New("attempt after attempt ended with this record: its process died, or it took longer than a checkpoint may")
 
 func newGuard(t *Task, p policies, job string, log *slog.Logger) *Guard {
 	return &Guard{task: t, policies: p, job: job, log: log, failed: map[int]*slot.RecordError{}}
 }
 
-// call calls user code for the i-th record of the run; below 0: for none. An error that is no failure of the record ends the attempt.
+// call runs user code for the i-th record of the run, or for no record if i is negative. An error that is not the record's fault
+// ends the attempt.
 func (g *Guard) call(i int, code func() error) (failed *slot.RecordError, err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -120,7 +122,7 @@ func (g *Guard) BeginRun(records int) {
 	}
 }
 
-// lookUp finds the entries of all keys. Records whose keys cannot be made have failed.
+// lookUp finds the state entries of all keys. A record whose key cannot be computed is marked as failed.
 func (g *Guard) lookUp() error {
 	for {
 		record := -1
@@ -135,7 +137,7 @@ func (g *Guard) lookUp() error {
 	}
 }
 
-// lookUpOnce returns the first record whose key cannot be made, if there is one.
+// lookUpOnce tries the lookup once, and returns the first record whose key cannot be computed, if any.
 func (g *Guard) lookUpOnce() (record int, _ *slot.RecordError, _ error) {
 	for _, s := range g.task.stages {
 		if len(g.failed) > 0 {
@@ -150,14 +152,14 @@ func (g *Guard) lookUpOnce() (record int, _ *slot.RecordError, _ error) {
 		}
 		record, operator, why := s.fault()
 		if why == nil {
-			return 0, nil, failed.Err // it does not come again, so nobody knows which record it was
+			return 0, nil, failed.Err // the failure did not repeat, so its record is unknown
 		}
 		return record, g.task.Runtime.RecordError(record, operator, why, failed.Stack), nil
 	}
 	return 0, nil, nil
 }
 
-// process returns the second step of records from n on.
+// process runs the second step for the records from index n onwards.
 func (g *Guard) process(n int) (int, error) {
 	for more := true; more; more = n < g.task.Collected && g.task.Runtime.MayGoOn() {
 		g.task.Record = n
@@ -193,7 +195,7 @@ func (g *Guard) one(n int) (err error) {
 	return g.task.Runtime.Commit()
 }
 
-// step returns the second step of the current record.
+// step runs the second step for the current record.
 func (g *Guard) step() error {
 	n := g.task.Record
 	for _, s := range g.task.stages {
@@ -298,7 +300,7 @@ func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
 	}
 }
 
-// end notes a failure that ends the attempt, and returns it.
+// end records err as the failure that ends the attempt, and returns err.
 func (g *Guard) end(err error) error {
 	g.Fatal = err
 	return err
@@ -308,7 +310,7 @@ func (g *Guard) end(err error) error {
 // units have failed.
 func (g *Guard) SetAside(failed *slot.RecordError) error {
 	action, owner := g.policies.of(failed.Operator, failed.Err)
-	if errors.Is(failed.Err, ErrEndedAttempts) { // the cluster decides that by the action of the job
+	if errors.Is(failed.Err, ErrEndedAttempts) { // the cluster decides this from the job's action
 		action, owner = g.policies.job, ""
 	}
 	if action.fails() || action.retry != nil || action.writesLetters() && !g.letters.has(owner) {
@@ -337,7 +339,7 @@ func (g *Guard) SetAside(failed *slot.RecordError) error {
 	return nil
 }
 
-// tell logs at most one failure a second.
+// tell logs a failure, at most once per second.
 func (g *Guard) tell(what string, failed *slot.RecordError) {
 	if time.Since(g.loggedAt) < time.Second {
 		g.silent++

@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// keyedStage runs a function with keyed state. At the head of a chain it is
-// given a whole run of records first, so that their keys can be asked for at
-// once; after another stage each value is processed as it comes.
+// keyedStage runs a function with keyed state. At the head of a chain, it collects a whole run of records first, so that the state
+// of all their keys can be fetched in one request. After another stage, it processes each value immediately.
 type keyedStage[IN any] struct {
 	op     *Operator
 	task   *Task
@@ -19,19 +18,19 @@ type keyedStage[IN any] struct {
 
 	values  []IN
 	records []int
-	// keys has the values' keys one after the other, and ends says where each key ends. groups has their key groups in a
-	// co-partitioned job.
+	// keys holds the concatenated keys of the values, and ends holds the offset at which each key ends. In a co-partitioned job,
+	// groups holds their key groups.
 	keys    []byte
 	ends    []int
 	groups  []uint32
 	entries []workingcopy.Entry
 	next    int
 	warmed  uint32
-	// placement is nil where the source need not be partitioned by the key, or may be otherwise.
+	// placement is nil if there is no need to check that the source is partitioned by the key.
 	placement *Placement
 }
 
-// warmValues is for how many values the entries are brought into the processor's cache at a time.
+// warmValues is the number of values whose entries are loaded into the CPU cache at a time.
 const warmValues = 64
 
 // WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order; each
@@ -43,7 +42,7 @@ func WarmAhead(entries []workingcopy.Entry, i, width int) uint32 {
 	return workingcopy.Warm(entries[i*width : min((i+warmValues)*width, len(entries))])
 }
 
-// find appends the entries of a value's key.
+// find appends the state entries of v's key to dst.
 func (k *keyedStage[IN]) find(dst []workingcopy.Entry, v IN) ([]workingcopy.Entry, error) {
 	k.scratch = k.encode(k.scratch[:0], v)
 	if err := k.op.Runtime.CheckKey(k.scratch); err != nil {
@@ -59,14 +58,14 @@ func (k *keyedStage[IN]) find(dst []workingcopy.Entry, v IN) ([]workingcopy.Entr
 	return dst, nil
 }
 
-// collect returns the first step of a value at the head of a chain.
+// collect runs the first step for a value at the head of a chain.
 func (k *keyedStage[IN]) collect(v IN) error {
 	k.values = append(k.values, v)
 	k.records = append(k.records, k.task.Record)
 	return nil
 }
 
-// lookUp finds the entries of everything that was collected.
+// lookUp finds the state entries of all collected values.
 func (k *keyedStage[IN]) lookUp() error {
 	if len(k.values) == 0 {
 		k.entries = k.entries[:0]
@@ -99,7 +98,8 @@ func (k *keyedStage[IN]) lookUp() error {
 	return k.lookAtPlacement(width)
 }
 
-// lookAtPlacement looks at the keys that are new, and at the first one for states that ask for no keys.
+// lookAtPlacement checks that keys which are new to the working copy come from the expected partition. It always checks the first
+// key too, because some states never fetch keys.
 func (k *keyedStage[IN]) lookAtPlacement(width int) error {
 	from := 0
 	for i, end := range k.ends {
@@ -123,7 +123,7 @@ func (k *keyedStage[IN]) fault() (record int, operator string, why error) {
 	return 0, "", nil
 }
 
-// keyFault returns why a value has no key.
+// keyFault returns the error that prevents computing the key of v.
 func (k *keyedStage[IN]) keyFault(v IN) (why error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -145,7 +145,7 @@ func (k *keyedStage[IN]) skip(record int) {
 
 func (k *keyedStage[IN]) rewind(record int) { k.next, _ = slices.BinarySearch(k.records, record) }
 
-// process returns the second step of some records.
+// process runs the second step for the records from index n up to, but not including, to.
 func (k *keyedStage[IN]) process(n, to int) (int, error) {
 	if k.Batch != nil && k.task.Guard == nil {
 		return to, k.processBatch()
@@ -169,7 +169,7 @@ func (k *keyedStage[IN]) process(n, to int) (int, error) {
 					k.warmed += workingcopy.WarmValues(next)
 				}
 			}
-			if k.Batch != nil { // of records that may fail it gets one at a time
+			if k.Batch != nil { // if records may fail, the batch function gets one at a time
 				if err := k.run(k.values[i], k.entries[i*width:(i+1)*width]); err != nil {
 					return n, err
 				}
@@ -214,7 +214,7 @@ func (k *keyedStage[IN]) reset() {
 	k.values, k.records, k.entries, k.next = k.values[:0], k.records[:0], k.entries[:0], 0
 }
 
-// direct does both steps at once.
+// direct runs both steps for a value at once.
 func (k *keyedStage[IN]) direct(v IN) error {
 	entries, err := k.find(make([]workingcopy.Entry, 0, len(k.op.Tables)), v)
 	if err != nil {
@@ -304,7 +304,7 @@ type Batch[T any] struct {
 	op      *Operator
 	values  []T
 	entries []workingcopy.Entry
-	records []int // of the task; nil for those of the one in hand
+	records []int // indexes into the task's run; nil means the current record
 	warmed  uint32
 }
 

@@ -50,13 +50,14 @@ func Late[T any](op *Operator, to, state string, v T) {
 		r := probe.Record{Key: op.ShownKey(op.Key), Value: op.InLetter(state, v), Timestamp: t.Timestamp()}
 		r.Detail = fmt.Sprintf("%s: the watermark was %s", t.origin(), slot.ShownTime(op.Time.Watermark))
 		if t.Scheduler != nil && len(op.Runtime.Inputs()) == 0 && t.Firing == nil {
-			r.Value = t.Run.Value(t.Record) // the window may have only a number or a reference, and the source's record says more
+			r.Value = t.Run.Value(t.Record) // the source's record says more than the window's number or reference
 		}
 		return r
 	})
 }
 
-// NoticeBehindWatermark reports the first value that a join takes although the watermark has passed it, in a job without withdrawals.
+// NoticeBehindWatermark reports the first value that a join accepts although the watermark has passed it, in a job without
+// withdrawals.
 func (op *Operator) NoticeBehindWatermark(effect string) {
 	if !op.Runtime.Withdraws() && !op.Runtime.Noticed(op.UID, "behind-watermark") {
 		op.Runtime.Notice(op.UID, "behind-watermark", fmt.Sprintf("%s came after the clock had moved the watermark past it. It is joined, but %s. Strict time (pipeline.strict-time) waits for such records",

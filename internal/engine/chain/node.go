@@ -44,12 +44,12 @@ type Node struct {
 	FansOut bool
 	// PartialRows is set if the operator emits table rows that may lack unchanged fields.
 	PartialRows bool
-	// Opaque is set for a function that has no keys, but passes on no withdrawals either: it has state, or is asynchronous.
+	// Opaque is set for a function without keys that does not pass on withdrawals, because it has state or is asynchronous.
 	Opaque bool
 
 	// sides are the side outputs that have been requested, by ID.
 	sides map[string]any
-	// lag is slot.Timed.Lag, once the job is planned.
+	// lag holds the value for slot.Timed.Lag, once the job is planned.
 	lag int64
 	// deadLetters are the sinks for records that fail in the chain which starts with this operator.
 	deadLetters map[letterRoute]*Node

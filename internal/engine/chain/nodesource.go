@@ -17,7 +17,7 @@ import (
 
 // kafkaForNodes is a Kafka source that nodes may read for the program (docs/simple-mode.md, S18).
 type kafkaForNodes interface {
-	// ForNodes is nil where the program reads it itself.
+	// ForNodes describes the source for the nodes. It returns nil if the program reads the source itself.
 	ForNodes() *simplev1.KafkaSource
 }
 
@@ -27,7 +27,7 @@ type connectorForNodes interface {
 	ForNodes(row reflect.Type) *simplev1.ConnectorSource
 }
 
-// The properties of sources on the nodes that the engine looks at.
+// The properties of node-side sources that the engine reads.
 const (
 	FormatProperty    = "format"
 	EventTimeProperty = "event-time"
@@ -40,7 +40,8 @@ const UnreadableMark = 0xff
 type NodeSource struct {
 	node *Node
 	row  reflect.Type
-	// listed is set if values come in a list with their headers, and rows if the node decodes them.
+	// listed is set if each value arrives in a list together with its headers. rows is set if the node decodes the values into
+	// rows.
 	listed, rows bool
 	// assign deserializes a record and calls the source's timestamp assigner.
 	assign func(source.Record) (int64, error)
@@ -134,8 +135,8 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 	return s
 }
 
-// unpack turns a record as a node has sent it into the record that the source has. With a *source.UnreadableError, its value
-// is then the input that the node could not read.
+// unpack converts a record from the form in which the node sent it to the source's original record. If it returns a
+// *source.UnreadableError, the record's value is the input that the node could not read.
 func (s *NodeSource) unpack(r *source.Record) (err error) {
 	var headers []source.Header
 	if s.listed {
@@ -149,7 +150,7 @@ func (s *NodeSource) unpack(r *source.Record) (err error) {
 	if len(headers) == 0 {
 		return err
 	}
-	b := new(source.Batch) // of its own: the bytes of a record are used after the next one has come
+	b := new(source.Batch) // a new batch, because a record's bytes are used after the next record arrives
 	b.Append(source.Entry{Offset: r.Offset, TimestampMillis: r.TimestampMillis, Key: r.Key, Value: r.Value, Headers: headers})
 	*r = b.Record(0, &source.Split{Topic: r.Topic, Partition: r.Partition})
 	return err
@@ -172,7 +173,7 @@ func unpackRecord(list []byte) (headers []source.Header, value []byte, _ error) 
 	}
 }
 
-// nextElement takes one off a list; nil is null.
+// nextElement removes the first element from an encoded list. A nil element means null.
 func nextElement(list []byte) (element, rest []byte, ok bool) {
 	if len(list) < 4 {
 		return nil, nil, false

@@ -31,7 +31,7 @@ type Operator struct {
 	Current []workingcopy.Entry
 	// Key is the encoded current key, if Timed is set.
 	Key []byte
-	// Ahead are the entries of maps that records are known to need.
+	// Ahead lists the map entries that records will need, so that they can be prefetched.
 	Ahead []Ahead
 	// sides are the side outputs that the function has opened, and sideError is the failure of an operator after one of them.
 	sides     []sideOutput
@@ -50,7 +50,7 @@ type Operator struct {
 	counts int
 	// Values is set for a window or a join of the simple mode.
 	Values OpaqueValues
-	// guard is nil where nothing is ever taken back.
+	// guard is nil if failed records are never undone.
 	guard *Guard
 }
 

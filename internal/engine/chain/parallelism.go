@@ -34,7 +34,7 @@ func (g *Graph) ParallelismOf(n *Node) int {
 	return cmp.Or(n.Parallelism, max(g.Parallelism, 1)) // with AutoParallelism it begins at 1
 }
 
-// isAuto reports whether the cluster finds the parallelism of an operator.
+// isAuto reports whether the cluster chooses the parallelism of an operator.
 func (g *Graph) isAuto(n *Node) bool {
 	if n.Ends && len(n.Inputs) > 0 {
 		return g.isAuto(n.Inputs[0].From)
@@ -56,7 +56,7 @@ func (g *Graph) OwnParallelism() (uids []string) {
 	return uids
 }
 
-// parallelismBehind returns the parallelism of the first operator after n that has its own.
+// parallelismBehind returns the parallelism of the first operator after n whose parallelism is set explicitly.
 func (g *Graph) parallelismBehind(n *Node) int {
 	for _, next := range g.Nodes {
 		if !next.Ends && slices.ContainsFunc(next.Inputs, func(in Edge) bool { return in.From == n }) {
@@ -107,7 +107,8 @@ func (g *Graph) checkCrossing() error {
 	return errors.Join(errs...)
 }
 
-// heads returns the operators with which the chain of each begins. apart reports whether one that gets its values by key has several subtasks.
+// heads maps each operator to the first operator of its chain. apart reports whether an operator with keyed input has several
+// subtasks, and therefore starts a chain.
 func (g *Graph) heads(apart func(*Node) bool) map[*Node]*Node {
 	heads := map[*Node]*Node{}
 	for _, n := range g.Nodes {

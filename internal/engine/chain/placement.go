@@ -13,14 +13,14 @@ import (
 // keys that are new to the working copy, so other records cost nothing.
 type Placement struct {
 	table *workingcopy.Table
-	// hashes are those with which standard producers place keys among the topic's partitions. There are none if the source has several
-	// topics, or if the producers have their own partitioner.
+	// hashes lists the hash functions that standard producers use to assign keys to partitions. It is empty if the source has
+	// several topics, or if the producers use a custom partitioner.
 	hashes     []source.KeyHash
 	partitions uint32
-	// by is the hash that places the keys, once that is certain. Until then there are the other fields.
+	// by is the hash function that the producers use, once that is certain. Until then, the following fields collect evidence.
 	by *source.KeyHash
-	// chance is how likely another partitioner puts all keys of seen where one of the hashes does, and only has a key
-	// that this hash alone explains, by hash.
+	// chance is the probability that a custom partitioner would put all keys in seen into the same partitions as one of the hashes.
+	// only holds, for each hash, a key whose partition no other hash explains.
 	chance float64
 	seen   map[string]bool
 	only   []string
@@ -29,7 +29,7 @@ type Placement struct {
 // impossible is a probability that is small enough to ignore.
 const impossible = 1e-6
 
-// NewPlacement returns nil if there is nothing to check.
+// NewPlacement returns a Placement, or nil if there is nothing to check.
 func NewPlacement(rt *slot.Runtime, tables []*workingcopy.Table) *Placement {
 	hashes := rt.KeyHashes()
 	if len(hashes) == 0 || len(tables) == 0 || rt.Partitions() < 2 {
@@ -56,7 +56,7 @@ func (p *Placement) Look(r source.Record, key []byte) error {
 	return p.learn(r)
 }
 
-// compare reports whether a key is where those before it would be.
+// compare returns an error if a key is not in the partition chosen by the hash that placed the earlier keys.
 func (p *Placement) compare(r source.Record) error {
 	at := p.by.Partition(r.Key, p.partitions)
 	if at == r.Partition {
@@ -80,7 +80,7 @@ func (p *Placement) learn(r source.Record) error {
 	}
 	switch {
 	case fits == 0:
-		p.hashes, p.seen = nil, nil // the producers have a partitioner of their own, which may be as good
+		p.hashes, p.seen = nil, nil // the producers use a custom partitioner, which may be just as valid
 		return nil
 	case fits == 1 && p.only[last] == "":
 		p.only[last] = string(r.Key)
@@ -92,7 +92,7 @@ func (p *Placement) learn(r source.Record) error {
 	return p.settle(r.Topic)
 }
 
-// settle comes when chance is ruled out.
+// settle decides which hash places the keys. It is called once a coincidence has been ruled out.
 func (p *Placement) settle(topic string) error {
 	first := -1
 	for i, key := range p.only {
@@ -116,7 +116,7 @@ func (p *Placement) spread(format string, args ...any) error {
 		slot.ErrKeySpread, fmt.Sprintf(format, args...))
 }
 
-// shown returns a key for a message, and prefers the record's own key.
+// shown formats a key for a message. It prefers the record's own key to the encoded key.
 func shown(record, encoded []byte) string {
 	if len(record) > 0 {
 		return fmt.Sprintf("%q", record)

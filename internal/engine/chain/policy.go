@@ -19,7 +19,7 @@ type ErrorAction struct {
 	Action holdfastv1.RecordErrorAction
 	sink   sink.Sink
 	topic  string
-	// retry is nil for the other actions.
+	// retry is nil unless the action is to retry.
 	retry *retryPolicy
 }
 
@@ -121,11 +121,11 @@ func (g *Graph) RecordErrorAction() ErrorAction {
 type policies struct {
 	job ErrorAction
 	own map[string]ErrorAction
-	// settings have the bounds, and the defaults of retries.
+	// settings holds the limits on failed records, and the defaults for retries.
 	settings config.RecordErrors
 }
 
-// policiesOf returns the policies of the job as the cluster has it. The job may belong to another program.
+// policiesOf returns the policies from the job specification that the cluster stores. The job may belong to another program.
 func (g *Graph) policiesOf(spec *holdfastv1.JobSpec) policies {
 	p := policies{job: g.RecordErrorAction(), own: g.Policies, settings: g.ErrorSettings}
 	if p.job.Action != spec.GetRecordErrorAction() {
@@ -134,13 +134,14 @@ func (g *Graph) policiesOf(spec *holdfastv1.JobSpec) policies {
 	return p
 }
 
-// tolerate reports whether a failure may be survived in a chain that begins with an operator.
+// tolerate reports whether the chain that begins with head may continue after a record has failed.
 func (p policies) tolerate(head *Node) bool {
 	// A chain that begins with a sink has nowhere to put dead letters, and a record that fails there must not be lost.
 	return !p.job.fails() && (!p.job.writesLetters() || len(head.deadLetters) > 0) || len(p.own) > 0
 }
 
-// of returns the action for a failure in the code of an operator. owner is that operator if the action is its own, else empty.
+// of returns the action for a failure in the code of an operator. owner is the operator's uid if the operator has its own action,
+// and is empty if the job's action applies.
 func (p policies) of(uid string, err error) (a ErrorAction, owner string) {
 	if own, ok := p.own[uid]; ok && own.retry.covers(err) {
 		return own, uid

@@ -38,7 +38,7 @@ func (g *Graph) writer(w io.Writer) io.Writer {
 	return l
 }
 
-// printer writes one line a value.
+// printer writes each value as one line.
 type printer[T any] struct {
 	out *slot.Output
 	tap *probe.Tap
@@ -57,8 +57,7 @@ func (p *printer[T]) print(v T) error {
 	return nil
 }
 
-// lineWriter lets the sinks of all slots share a writer: one call writes whole
-// lines.
+// lineWriter lets the sinks of all slots share a writer. Each call writes whole lines.
 type lineWriter struct {
 	mu sync.Mutex
 	w  io.Writer

@@ -7,9 +7,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file works out from the graph where results can be provisional, and who takes them back (rules U1 and U6 of docs/model/README.md).
+// This file works out from the graph where results can be provisional, and which operators handle their withdrawals (rules U1 and
+// U6 of docs/model/README.md).
 
-// mostLag bounds the sum of latenesses, in ms.
+// mostLag caps the sum of the allowed lateness of several operators, in ms.
 const mostLag = 1 << 60
 
 // closesByEventTime reports whether the operator is a window or a window join of event time.
@@ -61,7 +62,8 @@ func (n *Node) dropsStamps(side bool) bool {
 	return n.HasProvisionalInput() && !n.emitsProvisional(side)
 }
 
-// needsStamps reports whether an input carries stamps and withdrawals. The operator may stand for one of another program.
+// needsStamps reports whether an input carries stamps and withdrawals. The node may be a placeholder for an operator that another
+// program runs.
 func (n *Node) needsStamps(input int) bool { return input < len(n.Inputs) && n.Inputs[input].stamped }
 
 // Stamps reports whether an operator downstream needs the stamps of this operator's results.
@@ -71,11 +73,11 @@ func (op *Operator) Stamps() bool {
 	})
 }
 
-// KnowsWithdrawals reports whether the program's client knows withdrawals. If not, its operators must declare no state for them.
+// KnowsWithdrawals reports whether the program's client supports withdrawals. If not, its operators must declare no state for them.
 func (op *Operator) KnowsWithdrawals() bool { return op.graph.Withdrawals }
 
-// MayBeProvisional reports whether the values of a stream can be provisional. Before the job is planned, it takes every function
-// without keys for stateless.
+// MayBeProvisional reports whether the values of a stream can be provisional. Before the job is planned, it assumes that every
+// function without keys is stateless.
 func (s *Stream[T]) MayBeProvisional() bool {
 	for _, n := range s.Graph.Nodes {
 		s.Graph.markProvisional(n)
@@ -124,7 +126,7 @@ func (n *Node) keyGroups() int {
 	return n.Inputs[0].From.keyGroups()
 }
 
-// ownLag returns for how long after data time has passed a result the operator may still change it, in ms.
+// ownLag returns how long the operator may still change a result after data time has passed that result, in ms.
 func (g *Graph) ownLag(n *Node) int64 {
 	lag := int64(min(n.Definition().GetAllowedLatenessMs(), mostLag))
 	if n.Definition().GetWindows().GetGapMs() > 0 && n.closesByEventTime() && (!g.StrictTime || n.HasProvisionalInput()) {
@@ -133,7 +135,7 @@ func (g *Graph) ownLag(n *Node) int64 {
 	return lag
 }
 
-// OwnLag returns for how long after data time has passed a result the operator may still change it, in ms.
+// OwnLag returns how long the operator may still change a result after data time has passed that result, in ms.
 func (op *Operator) OwnLag() int64 { return op.graph.ownLag(op.Node) }
 
 // routeWithdrawals finds the edges whose stamps a later operator needs. Windows by count and by the clock need stamps to tell a new

@@ -1,7 +1,8 @@
 package chain
 
 // Scheduler decides when the operators of a task run, in place of the stages of this package. Package rounds implements it for
-// programs in the simple mode. Each call is a func(T) error that takes the values of a stream, and so is each result.
+// programs in the simple mode. In its methods, both the parameter call and the result are a func(T) error that receives the values
+// of a stream.
 type Scheduler interface {
 	// UnkeyedInput wraps the input of a sink or of an edge to other subtasks.
 	UnkeyedInput(call any) any

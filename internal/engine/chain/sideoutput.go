@@ -60,7 +60,7 @@ type sideOutput struct {
 	connect func(b *Builder, stream any, direct bool, here Place) error
 }
 
-// SideCollector takes the values of a side output.
+// SideCollector emits values to a side output.
 type SideCollector[T any] struct {
 	op   *Operator
 	emit Emitter[T]
@@ -91,7 +91,7 @@ func withSides[T any](op *Operator, call func(T) error) func(T) error {
 		return call
 	}
 	return func(v T) error {
-		op.sideError = nil // a call that panicked has no end
+		op.sideError = nil // a call that panicked did not clear the error
 		if err := call(v); err != nil {
 			return err
 		}

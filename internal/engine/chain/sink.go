@@ -18,7 +18,7 @@ type Sink struct {
 	Connector sink.Sink
 	// Spec describes Connector to the nodes, once the job is planned.
 	Spec *holdfastv1.SinkSpec
-	// Deliver is set for a sink of the program that gets committed output. It answers a batch.
+	// Deliver is set for a sink in the program that receives committed output. It handles one batch and returns the reply.
 	Deliver func(context.Context, *simplev1.DeliverResponse) *simplev1.DeliverRequest
 	// takesLetters is set for a sink of its chain's dead letters.
 	takesLetters bool
@@ -60,8 +60,8 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 	})
 }
 
-// Serialized adds an operator that serializes values for the sink with the given uid, each into a sink.Batch of its own. Its failures are
-// those of the sink.
+// Serialized adds an operator that serializes values for the sink with the given uid, each into a sink.Batch of its own. Its
+// failures are attributed to the sink.
 func Serialized[T any](s *Stream[T], sinkUID string, serialize func(T, *sink.Record) error) *Stream[[]byte] {
 	n := s.Graph.Add(&Node{UID: sinkUID + "-rows", Name: "Serialize: " + sinkUID, Ends: true})
 	out := StreamOf[[]byte](s.Graph, n)
@@ -86,7 +86,7 @@ func Serialized[T any](s *Stream[T], sinkUID string, serialize func(T, *sink.Rec
 	return out
 }
 
-// RecordOutput takes the records of a sink.
+// RecordOutput receives the records that are written to a sink.
 type RecordOutput interface {
 	Put(r *sink.Record) error
 }
@@ -103,7 +103,7 @@ func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) 
 // kafkaMostAhead is how far the timestamp of a Kafka record may be ahead of the clock. By default a broker refuses more than an hour.
 const kafkaMostAhead = 50 * time.Minute
 
-// KafkaTimes gives records the time of writing in place of a timestamp that a broker would refuse.
+// KafkaTimes replaces a timestamp that a broker would reject with the time of writing.
 type KafkaTimes struct {
 	out RecordOutput
 	// latest is a timestamp that is known to be allowed, so that the clock is rarely read.
@@ -150,7 +150,7 @@ func (b *Builder) openWriter(uid string, sk sink.Sink, properties map[string]str
 	return w, nil
 }
 
-// namedSink says of which sink an error is.
+// namedSink adds the name of a sink to its errors.
 type namedSink struct {
 	sink.Writer
 	uid string
@@ -165,13 +165,13 @@ func (s namedSink) Safe() (uint64, error) {
 	return g, err
 }
 
-// batchWriter is a sink's writer where bytes are written.
+// batchWriter adapts a sink.Writer to io.Writer.
 type batchWriter struct{ w sink.Writer }
 
 // Write implements io.Writer. p is a batch of records.
 func (b batchWriter) Write(p []byte) (int, error) { return len(p), b.w.Write(p) }
 
-// batched puts the records of a writer one after the other.
+// batched appends records to the batch that goes to a sink's writer.
 type batched struct{ out *slot.Output }
 
 // Put implements RecordOutput.
@@ -180,7 +180,7 @@ func (b batched) Put(r *sink.Record) error {
 	return nil
 }
 
-// serializing makes a record of each value.
+// serializing converts each value into a sink record.
 type serializing[T any] struct {
 	here      Place
 	tap       *probe.Tap
@@ -193,7 +193,7 @@ type serializing[T any] struct {
 	// upserts is nil unless the sink takes withdrawals.
 	upserts *upsertStamps
 	record  sink.Record
-	room    []byte // for the value of the next record
+	room    []byte // buffer for the next record's value
 }
 
 func (s *serializing[T]) add(v T) error {

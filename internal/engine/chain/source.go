@@ -37,7 +37,7 @@ func (g *Graph) AddSource(uid string, connector source.Source) *Node {
 // RunsOnNodes reports whether the operator is a source that the nodes read for the program.
 func (n *Node) RunsOnNodes() bool { return n.Source != nil && n.Source.OnNodes != nil }
 
-// sourcesOf returns the sources from which the values of an operator come.
+// sourcesOf returns the sources that are upstream of an operator.
 func sourcesOf(n *Node, seen map[*Node]bool) (out []*Node) {
 	if seen[n] {
 		return nil

@@ -109,7 +109,7 @@ func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 	return out, nil
 }
 
-// Describe returns all operators as the job's specification has them.
+// Describe returns the description of every operator for the job's specification.
 func (g *Graph) Describe(jobName string) (operators []*holdfastv1.Operator, _ error) {
 	for _, n := range g.Nodes {
 		g.planWithdrawals(n)

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Errors of the use of state.
+// Errors that state access can return.
 var (
 	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch only after Use")
 	errNotKeyed  = errors.New("state needs a keyed stream: use KeyBy before this operator")
@@ -35,7 +35,7 @@ func (op *Operator) Group() uint32 {
 	return 0
 }
 
-// Use makes a key the current one, for an operator whose values do not bring their keys. It may wait for the key's state.
+// Use sets the current key, for an operator whose values do not carry their keys. It may block while the key's state is fetched.
 func (op *Operator) Use(key []byte) error {
 	op.Key, op.Current = key, make([]workingcopy.Entry, len(op.Tables))
 	for i, t := range op.Tables {
@@ -143,7 +143,7 @@ func (op *Operator) Usable() error {
 	return op.Runtime.Err()
 }
 
-// stateful reports whether a function takes part in cuts beyond its keyed state.
+// stateful reports whether a checkpoint needs anything from a function besides its keyed state.
 func (op *Operator) stateful(fn any) bool {
 	_, hook := fn.(checkpointed)
 	return hook || len(op.operatorStates) > 0

@@ -12,7 +12,7 @@ import (
 // Input is a stream with or without keys.
 type Input[T any] interface {
 	DataStream() *Stream[T]
-	// Keying is nil where the stream has no key.
+	// Keying returns nil if the stream has no key.
 	Keying() *Keying[T]
 }
 
@@ -48,7 +48,8 @@ type Keying[T any] struct {
 	Encode       func(dst []byte, v T) []byte
 	Partitioning holdfastv1.Partitioning
 	KeyType      string
-	// ByOrigin is set in place of Encode if provisional values go by their origins, and other values by their senders.
+	// ByOrigin is set instead of Encode if provisional values are partitioned by their origin, and all other values by their
+	// sender.
 	ByOrigin bool
 }
 
@@ -93,7 +94,7 @@ func IsNilValue(v any) bool {
 type Serializer[T any] interface {
 	// Serialize appends a value to dst.
 	Serialize(dst []byte, value T) ([]byte, error)
-	// Deserialize keeps nothing of b.
+	// Deserialize decodes a value. It must not retain b.
 	Deserialize(b []byte) (T, error)
 }
 

@@ -11,7 +11,7 @@ import (
 type tally struct {
 	records, failures uint64
 	row               uint32
-	samples           []sample // at most one a second, over the window
+	samples           []sample // at most one per second, covering the window
 }
 
 // sample is the state of a tally at one time.
@@ -22,11 +22,12 @@ type sample struct {
 
 const (
 	failureWindow = time.Minute
-	// judgedFrom is how many failures a window needs before their share says something.
+	// judgedFrom is the number of failures that a window must contain before the failure ratio is checked.
 	judgedFrom = 100
 )
 
-// look is called now and then, even while nothing fails, because the window also counts the records that passed before a failure.
+// look samples the counts. It must be called regularly, even while nothing fails, because the window also counts the records that
+// succeeded before a failure.
 func (t *tally) look(now time.Time) {
 	for len(t.samples) > 0 && now.Sub(t.samples[0].at) > failureWindow {
 		t.samples = t.samples[1:]
@@ -38,7 +39,7 @@ func (t *tally) look(now time.Time) {
 
 func (t *tally) Passed() { t.records, t.row = t.records+1, 0 }
 
-// failed counts one more. If there are too many it says so, and which bound that is.
+// failed counts a failure. If there are now too many, it describes the limit that was exceeded.
 func (t *tally) failed(now time.Time, bounds config.RecordErrors) (what, key string) {
 	t.look(now)
 	t.records, t.failures, t.row = t.records+1, t.failures+1, t.row+1

@@ -24,11 +24,11 @@ type Task struct {
 	// looking is set while the keys of the run's values are computed.
 	looking bool
 	stages  []stage
-	// Guard is nil where a record that fails ends the attempt.
+	// Guard is nil if any failed record ends the attempt.
 	Guard *Guard
 	// Scheduler is nil for a Go program.
 	Scheduler Scheduler
-	// whole is set if a stage takes a whole run at once, and together while that stage processes several records.
+	// whole is set if a stage processes a whole run at once. together is set while that stage is processing several records.
 	whole    bool
 	together bool
 	// Firing is the timer that is firing, or nil while a record is processed.
@@ -47,21 +47,21 @@ type Task struct {
 	Snapshots []func(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
 }
 
-// stage is where the first step of a record ends and the second one begins:
-// an operator with effects that has none before it.
+// stage is the first operator with side effects on a path through the chain. The first step of a record (collecting) ends at a
+// stage, and the second step (processing) begins there.
 type stage interface {
-	// lookUp comes after the first step of all records of a run.
+	// lookUp finds the state entries, after all records of a run have passed the first step.
 	lookUp() error
-	// process is the second step of records from on, before to, which it may end early where
-	// slot.Runtime.MayGoOn does not hold. It returns which record is next.
+	// process runs the second step for the records in [from, to), and returns the index of the next record. It may stop early if
+	// slot.Runtime.MayGoOn returns false.
 	process(from, to int) (int, error)
 	reset()
-	// fault finds the record of which lookUp cannot make a key, and why; nil: there is none.
+	// fault finds the record whose key lookUp cannot compute. why is the cause, or nil if there is no such record.
 	fault() (record int, operator string, why error)
 	// drop forgets failed records before lookUp, and skip forgets the rest of one record during processing.
 	drop(failed func(record int) bool)
 	skip(record int)
-	// rewind lets the second step of a record begin again.
+	// rewind prepares the stage to repeat the second step of a record.
 	rewind(record int)
 }
 

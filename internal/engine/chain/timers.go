@@ -46,7 +46,7 @@ type TimerService struct {
 	name string
 }
 
-// Errors of the use of timers.
+// Errors that the TimerService can return.
 var (
 	ErrNoTimerKey = errors.New("timers need a keyed stream: use KeyBy before this operator")
 	errNoOnTimer  = errors.New("timers need a function with an OnTimer method (TimerFunction), passed to Process, CoProcess or BroadcastProcess")

@@ -18,16 +18,17 @@ type Timing struct {
 	call func(Firing) error
 	// timer is the timer that is firing.
 	timer workingcopy.Timer
-	// Released is the record that has waited and is being processed, or the earliest one of a call in the simple mode.
+	// Released is the formerly waiting record that is being processed. In the simple mode, it is the earliest such record of a
+	// call.
 	Released *WaitingRecord
 	// feedsEventTime is set for a user's function before a window or a join of event time.
 	feedsEventTime bool
-	// releasers are by the function's arguments.
+	// releasers holds one releaser for each input of the function.
 	releasers [2]releaser
-	// found are the entries of timers that were looked up and have not fired, of which warm are in the processor's cache.
+	// found holds the state entries of timers that were looked up but have not fired yet. warm says how many are in the CPU cache.
 	found []workingcopy.Entry
 	warm  int
-	// setAtEnd counts the timers that each key has set since time came to its end.
+	// setAtEnd counts the timers that each key has set since the final watermark.
 	setAtEnd map[string]int
 	// The following buffers are reused.
 	keys          []byte
@@ -42,7 +43,8 @@ var (
 	errNoSecondInput  = errors.New("a record has waited for a timer at a second keyed input, which the function no longer has")
 )
 
-// keepTime gives an operator the time if its function has asked for it. call handles a timer, and is nil for a function without.
+// keepTime sets up the watermark and the timers of an operator, if its function has asked for them. call handles a timer, and is
+// nil if the function has no OnTimer.
 func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {
 	if !op.Timed {
 		return nil
@@ -96,11 +98,11 @@ func (t *Timing) Set(domain slot.Domain, time int64, name string, set bool) erro
 	return t.Op.Waiting.RemoveTimer(time, name)
 }
 
-// mostTimersAtEnd is how many timers a key may set once time has come to its end. They are all due, so a timer that always sets the next
-// one would keep the job from ending.
+// mostTimersAtEnd is how many timers a key may set after the final watermark. All of those timers are due at once, so a timer that
+// always sets another would keep the job from ending.
 const mostTimersAtEnd = 1000
 
-// maySetAtEnd counts a timer of the current key, and reports whether it is to be set.
+// maySetAtEnd counts a timer of the current key, and reports whether the key is still within mostTimersAtEnd.
 func (t *Timing) maySetAtEnd() bool {
 	if t.setAtEnd == nil {
 		t.setAtEnd = map[string]int{}
@@ -135,7 +137,7 @@ func (t *Timing) lookUp(timers []workingcopy.Timer) error {
 	return nil
 }
 
-// findEntries finds the entries of the key in keys. Usually its timer is the next one that was looked up.
+// findEntries finds the state entries of the key in t.keys. Usually they belong to the next timer that was looked up.
 func (t *Timing) findEntries(group uint32) {
 	width := len(t.Op.Tables)
 	if width > 0 && len(t.found) > 0 {
@@ -175,7 +177,7 @@ func (t *Timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
 	}
 	if op.Waiting != nil && domain == slot.EventTime {
 		t.useTimerKey()
-		if err := op.Waiting.RemoveTimer(f.Timer.Timestamp, f.Timer.Name); err != nil { // also if the function fails
+		if err := op.Waiting.RemoveTimer(f.Timer.Timestamp, f.Timer.Name); err != nil { // even if the function fails
 			return err
 		}
 	}
@@ -216,7 +218,7 @@ func (t *Timing) runUnit(code func() error, name func(*slot.RecordError) *slot.R
 
 // FiringOf decodes a stored timer.
 func FiringOf(timer workingcopy.Timer, domain slot.Domain) Firing {
-	name, _, _ := strings.Cut(timer.Name(), "\x00") // what a Python program has set says what type its key has
+	name, _, _ := strings.Cut(timer.Name(), "\x00") // a Python program appends the type of the key to the name
 	return Firing{Timer: Timer{Timestamp: timer.Time(), TimeDomain: domain, Name: name}, Key: timer.Key()}
 }
 

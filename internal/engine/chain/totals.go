@@ -19,7 +19,7 @@ const (
 	countDeadLettered
 	CountRevised
 	countWithdrawn
-	// countCombined is for the values that combined records stand for, besides their own.
+	// countCombined counts the additional values that combined records represent, beyond the first value of each.
 	countCombined
 	countsOfOperator
 )
@@ -34,13 +34,13 @@ type Counts struct {
 	// read counts the records that the chain has taken in earlier runs, and Ended those of the current run.
 	read  uint64
 	Ended int
-	// withdrawals counts those among the records.
+	// withdrawals counts the records that are withdrawals.
 	withdrawals uint64
-	// senders has, for an operator of another chain whose key selector runs here, the operator whose output it takes.
+	// senders maps an operator of another chain, whose key selector runs in this chain, to the operator that produces its input.
 	senders map[string]string
 }
 
-// countedOperator is an operator of the chain. Its counts begin at an index.
+// countedOperator is an operator of the chain, with the index at which its counts begin.
 type countedOperator struct {
 	node  *Node
 	index int
@@ -49,15 +49,15 @@ type countedOperator struct {
 // countedOutput is one output of an operator.
 type countedOutput struct {
 	from *Node
-	// to are the operators of the chain that take it.
+	// to lists the operators of the chain that consume this output.
 	to    []*Node
 	index int
-	// early has the record of each value that was emitted in the first step of the run, which is ahead of the cut. Such a value counts
-	// once its record has ended.
+	// early holds the record index of each value that was emitted in the first step of the run. That step runs ahead of a
+	// checkpoint's cut, so such a value is counted only when its record is complete.
 	early []int
 }
 
-// operator returns where the counts of an operator begin, and adds it if it is new.
+// operator returns the index at which an operator's counts begin. It adds the operator if necessary.
 func (c *Counts) operator(n *Node) int {
 	for _, o := range c.operators {
 		if o.node == n {
@@ -79,7 +79,7 @@ func (c *Counts) emitted(n *Node) (sum uint64) {
 	return sum
 }
 
-// blamed returns the operator of the chain that a failure in the code of an operator counts for.
+// blamed returns the operator of this chain to which a failure in the code of operator uid is attributed.
 func (c *Counts) blamed(uid string) countedOperator {
 	for _, wanted := range []string{uid, c.senders[uid]} {
 		if i := slices.IndexFunc(c.operators, func(o countedOperator) bool { return o.node.UID == wanted }); i >= 0 {
@@ -173,7 +173,7 @@ func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.Operator
 	for i, o := range c.operators {
 		if t := all[i]; o.node.Sink != nil && !o.node.takesLetters() {
 			t.RecordsOut = t.GetRecordsIn()
-			if i == 0 { // further down, the undo has taken failed records out
+			if i == 0 { // for later operators, the undo has already removed failed records
 				t.RecordsOut -= t.GetSkipped() + t.GetDeadLettered()
 			}
 		}

@@ -53,7 +53,7 @@ func (op *Operator) RunUnit(code func() error, describe func() (unit, where stri
 	return failed == nil, err
 }
 
-// nameUnit says in a failure which unit of a key has failed, and gives it its dead letter.
+// nameUnit adds the key, the description of the failed unit and its dead letter to a failure.
 func (op *Operator) nameUnit(e *slot.RecordError, unit, where string, key []byte, timestamp int64, l Letter) *slot.RecordError {
 	shown := op.ShownKey(key)
 	text := fmt.Append(nil, shown)
@@ -66,7 +66,7 @@ func (op *Operator) nameUnit(e *slot.RecordError, unit, where string, key []byte
 			l[name] = fmt.Sprintf("%+v", v)
 		}
 	}
-	value, _ := json.Marshal(l) // each field has been tried
+	value, _ := json.Marshal(l) // each field is known to be encodable
 	e.Unit, e.Where = unit, fmt.Sprintf("%s for the key %s", where, slot.ShownValue(op.ShownKey(key)))
 	e.Record = source.Record{Key: text, Value: value, TimestampMillis: timestamp}
 	return e

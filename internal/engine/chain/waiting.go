@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// Waiting knows the event timers of a user's function, and keeps the records that wait for them (rule 15.12). Its methods are about the
-// current key. The package waiting implements it.
+// Waiting tracks the event timers of a user's function, and stores the records that wait for those timers (rule 15.12). Its methods
+// apply to the current key. Package waiting implements it.
 type Waiting interface {
 	// AddTimer notes that an event timer is set.
 	AddTimer(time int64, name string) error
@@ -23,9 +23,10 @@ type Waiting interface {
 	Fits(valueBytes int) bool
 	// Hold stores a record.
 	Hold(r WaitingRecord) error
-	// Take removes and returns the first record if its turn has come and it is for the given argument. Otherwise it returns nil.
+	// Take removes and returns the first waiting record, if no timer blocks it and it belongs to the given input. Otherwise it
+	// returns nil.
 	Take(argument int) (*WaitingRecord, error)
-	// Wake sets ReleaseTimer if the turn of a record has come.
+	// Wake sets ReleaseTimer if a waiting record is ready to be released.
 	Wake() error
 	// Earliest returns the time of the first record.
 	Earliest() (time int64, found bool)
@@ -59,7 +60,8 @@ func (r *WaitingRecord) Name(op *Operator, key []byte, value any, e *slot.Record
 }
 
 const (
-	// ReleaseTimer is the name of the event timer at slot.Earliest that gives a function the records whose turn has come.
+	// ReleaseTimer is the name of the event timer at slot.Earliest that passes waiting records to the function once no timer blocks
+	// them.
 	ReleaseTimer = "$release"
 	// AnyArgument lets Waiting.Take return a record of either input.
 	AnyArgument = -1
@@ -83,8 +85,8 @@ func (op *Operator) OpenWaiting() (err error) {
 	return err
 }
 
-// KeyWatermark returns the watermark that a function sees, which never passes a record of the current key that has yet to be processed.
-// Functions take a record at or below the watermark for late.
+// KeyWatermark returns the watermark that a function sees, which never passes a record of the current key that has yet to be
+// processed. Otherwise the function would consider that record late.
 func (t *Timing) KeyWatermark() int64 {
 	if t.Released != nil {
 		return min(t.Watermark, t.Released.Time-1)
@@ -98,7 +100,7 @@ func (t *Timing) KeyWatermark() int64 {
 	return t.Watermark
 }
 
-// releaser gives a function a record that has waited. It returns the value for a dead letter.
+// releaser passes a record that has waited to the function. It returns the value for a dead letter.
 type releaser func(stored []byte) (value any, err error)
 
 // letWait returns a handler that holds the values of one argument while a timer blocks them.
@@ -142,7 +144,7 @@ func letWait[IN any](op *Operator, argument int, call func(IN) error) func(IN) e
 	}
 }
 
-// release gives the function the records of the current key whose turn has come. Each is a unit of its own.
+// release passes the current key's waiting records to the function, as far as no timer blocks them. Each record is a separate unit.
 func (t *Timing) release() error {
 	if t.Op.Waiting == nil { // the state has been dropped
 		return nil

@@ -49,7 +49,8 @@ func (w Watermarks) proto() *holdfastv1.WatermarkStrategy {
 	return p
 }
 
-// AssignWatermarks sets the strategy of the source before a stream. If assigner is not nil, it makes the timestamps of the values.
+// AssignWatermarks sets the watermark strategy of the source upstream of s. If assigner is not nil, it computes the timestamps of
+// the values.
 func AssignWatermarks[T any](s *Stream[T], strategy Watermarks, assigner func(T, int64) int64) *Stream[T] {
 	src := s.Node.SourceBefore()
 	if src == nil || s.Parts[0].partitioning != holdfastv1.Partitioning_PARTITIONING_FORWARD || s.isSide() {
@@ -80,8 +81,8 @@ func (s *Stream[T]) isSide() bool {
 	return false
 }
 
-// SourceBefore returns the source from which the operator gets its values through operators that emit at most one value each, or
-// nil if there is no such source.
+// SourceBefore returns the source that feeds the operator, provided that every operator in between emits at most one value per
+// input. Otherwise it returns nil.
 func (n *Node) SourceBefore() *Node {
 	for n != nil && n.Source == nil {
 		if !n.Single || len(n.Inputs) != 1 || n.Inputs[0].partitioning != holdfastv1.Partitioning_PARTITIONING_FORWARD {
@@ -92,7 +93,7 @@ func (n *Node) SourceBefore() *Node {
 	return n
 }
 
-// checkAssigners refuses timestamps that are assigned where the source is not.
+// checkAssigners rejects a timestamp assigner that does not run in the same chain as its source.
 func (g *Graph) checkAssigners() (errs []error) {
 	heads := g.heads(func(*Node) bool { return true })
 	for _, n := range g.Nodes {
@@ -106,7 +107,7 @@ func (g *Graph) checkAssigners() (errs []error) {
 	return errs
 }
 
-// addWatermarks lets every source of a job with time tell it.
+// addWatermarks gives every source a watermark strategy if the job uses event time.
 func (g *Graph) addWatermarks(operators []*holdfastv1.Operator) {
 	if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Timed || n.Source != nil && n.Source.Watermarks != nil }) {
 		return

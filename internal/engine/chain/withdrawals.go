@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Withdrawal takes back all results of an origin up to a version (rule U2). It runs no code of the program, and follows the values on
-// every path that they can take.
+// Withdrawal retracts all results of an origin up to a version (rule U2). It runs no user code, and follows every path that those
+// results can take.
 type Withdrawal struct {
 	stamp.Stamp
 	// Time is the timestamp of the results.
@@ -23,7 +23,7 @@ type Withdrawal struct {
 type withdrawalRoutes struct {
 	from   map[*Node][]route
 	takers map[*Node]func(Withdrawal) error
-	// waiting are the withdrawals of a round, whose values may still be in queues.
+	// waiting holds the withdrawals of the current round. They wait because the values that they retract may still be in queues.
 	waiting []waitingWithdrawal
 }
 
@@ -79,7 +79,7 @@ func (r *withdrawalRoutes) follow(to route, w Withdrawal) error {
 	return nil
 }
 
-// OnWithdrawal names the function that takes the withdrawals for an operator. It is called without a current key.
+// OnWithdrawal registers the function that handles withdrawals for an operator. No key is current when that function is called.
 func (t *Task) OnWithdrawal(n *Node, take func(Withdrawal) error) {
 	if t.withdrawals.takers == nil {
 		t.withdrawals.takers = map[*Node]func(Withdrawal) error{}
@@ -114,8 +114,8 @@ func (t *Task) EndRound(failed bool) error {
 	return nil
 }
 
-// TakeWithdrawals handles the withdrawals among some records of the run, which have ended. A withdrawal may come later than its place,
-// since it spares newer versions, but not after a cut or a watermark.
+// TakeWithdrawals handles the withdrawals among the completed records [from, to) of the run. A withdrawal may be handled later than
+// its position in the stream, because it does not affect newer versions. It must be handled before the next cut or watermark.
 func (t *Task) TakeWithdrawals(from, to int) error {
 	for i := from; t.Run.HasWithdrawals() && i < to; i++ {
 		if !t.Run.IsWithdrawal(i) {
@@ -130,7 +130,8 @@ func (t *Task) TakeWithdrawals(from, to int) error {
 	return nil
 }
 
-// unstamping wraps the output of an operator that cannot take its values back. They stay marked as revisions.
+// unstamping wraps the output of an operator that cannot withdraw its values, and removes their stamps. The values stay marked as
+// revisions.
 func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 	return func(v T) error {
 		label := t.Label()
@@ -144,7 +145,8 @@ func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 	}
 }
 
-// OriginKey returns the key under which an operator with Keying.ByOrigin keeps a value. There are few keys, so that few are fetched.
+// OriginKey returns the key under which an operator with Keying.ByOrigin keeps a value. It uses only a few distinct keys, to keep
+// the number of fetches low.
 func OriginKey(s *stamp.Stamp) []byte { return s.Origin[:1] }
 
 // originKey returns the key and the target of the current value on an edge with Keying.ByOrigin. Final values keep their order.
@@ -161,7 +163,7 @@ type upsertStamps struct {
 	lag int64
 }
 
-// mark gives a record the stamp of the current value, if that has one.
+// mark copies the stamp of the current value, if any, to a record.
 func (u *upsertStamps) mark(r *sink.Record, t *Task) {
 	if s := t.Label().GetStamp(); s != nil {
 		r.Headers = append(r.Headers, u.header(*s, t.Timestamp()))

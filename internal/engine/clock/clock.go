@@ -1,4 +1,4 @@
-// Package clock lets a test be the clock of a program.
+// Package clock lets a test control the time that a program sees.
 package clock
 
 import (

@@ -15,7 +15,8 @@ import (
 // emptyWait is the default pause after an empty page, and pollWait is the longest that Poll waits for a split to be due.
 const emptyWait, pollWait = time.Second, 100 * time.Millisecond
 
-// place is how far a split has been read. It is stored as a tag, the length of the name in one byte, the name and the cursor.
+// place records how far a split has been read. It is encoded as a tag, the length of the name in one byte, the name, and the
+// cursor.
 type place struct {
 	name   string
 	cursor []byte
@@ -42,7 +43,7 @@ func decodePlace(b []byte) (place, error) {
 
 type split struct {
 	place
-	// records counts those that were read, in all attempts.
+	// records counts the records read in all attempts.
 	records int64
 	due     time.Time
 }
@@ -57,7 +58,7 @@ type reader struct {
 	state [][]byte
 	last  int
 
-	// ends has the number of records of each split whose last page was empty or its end, and -1 for the others.
+	// ends holds, for each split whose last page was empty or final, its number of records. It holds -1 for the other splits.
 	mu   sync.Mutex
 	ends []int64
 }
@@ -77,7 +78,7 @@ func (r *reader) AddSplits(_ context.Context, splits []source.Split) error {
 	return nil
 }
 
-// Poll implements source.Reader. It takes as long as the program's function does.
+// Poll implements source.Reader. It blocks until the program's function returns.
 func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	wait, open := pollWait, r.endless
 	for range r.splits {

@@ -1,5 +1,5 @@
-// Package cursorsource makes a source of two functions of a program: one lists splits, and the other reads a page of a split from a
-// cursor (rule K16).
+// Package cursorsource builds a source from two functions of a program: one lists the splits, and the other reads a page of a
+// split, starting at a cursor (rule K16).
 package cursorsource
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// Limits of what a program's functions return.
+// Limits on the results of a program's functions.
 const (
 	maxSplits, maxNameBytes = 1000, 128
 	maxCursorBytes          = 2 << 10
@@ -19,16 +19,16 @@ const (
 
 // Page says how a split continues after the records that were just read.
 type Page struct {
-	// Cursor is empty if it has not moved.
+	// Cursor is empty if the cursor has not moved.
 	Cursor []byte
 	End    bool
-	// Wait is the least time until the next read. If it is 0, only an empty page is followed by a pause.
+	// Wait is the minimum time until the next read. If it is 0, the reader pauses only after an empty page.
 	Wait time.Duration
 }
 
 // Pages reads the splits of one attempt, one call at a time.
 type Pages interface {
-	// Read passes the records after a cursor to add, which copies them. limit is a wish.
+	// Read passes the records after a cursor to add, which copies them. limit is a hint, which Read may exceed.
 	Read(ctx context.Context, split string, cursor []byte, limit int, add func(value []byte, timestamp int64)) (Page, error)
 	Close() error
 }
@@ -36,7 +36,7 @@ type Pages interface {
 // Source implements source.Stateful.
 type Source struct {
 	UID string
-	// Discovery is how often Splits is called again. If it is 0, the source ends with its splits.
+	// Discovery is how often Splits is called again. If it is 0, the source ends when all its splits have ended.
 	Discovery time.Duration
 	Splits    func(context.Context) ([]string, error)
 	OpenPages func(source.OpenOptions) (Pages, error)

@@ -1,5 +1,5 @@
-// Package edgecodec makes bytes of the values that go from one subtask to another, and the values again: equal to those that
-// were put out, and of the same type. Both ends are the same program, so the bytes mean nothing to others.
+// Package edgecodec encodes and decodes the values that one subtask sends to another. A decoded value equals the emitted value and
+// has the same type. Both ends run the same program, so the encoding is private to that program.
 package edgecodec
 
 import (
@@ -10,17 +10,17 @@ import (
 	"reflect"
 )
 
-// Codec is for values of one type. It belongs to one goroutine.
+// Codec encodes and decodes values of one type. It is not safe for concurrent use.
 type Codec[T any] struct {
-	// Encode appends v to dst, which is not nil. Only a nil []byte becomes nil.
+	// Encode appends v to dst, which must not be nil. The result is nil only if v is a nil []byte.
 	Encode func(dst []byte, v T) ([]byte, error)
-	// Decode keeps nothing of b.
+	// Decode decodes a value. The result shares no memory with b.
 	Decode func(b []byte) (T, error)
-	// first is nil if a value does not show where it ends.
+	// first decodes the first value in b and returns the remaining bytes. It is nil if the encoding is not self-delimiting.
 	first func(b []byte) (T, []byte, error)
 }
 
-// Delimited reports whether an encoded value shows where it ends, so that other bytes may follow it.
+// Delimited reports whether the encoding is self-delimiting, so that other bytes may follow a value.
 func (c *Codec[T]) Delimited() bool { return c.first != nil }
 
 // DecodeFirst is like Decode, but if the codec is delimited it allows more bytes after the value, and returns them.
@@ -34,7 +34,7 @@ func (c *Codec[T]) DecodeFirst(b []byte) (v T, rest []byte, err error) {
 
 var errDamaged = errors.New("the bytes of a value are damaged, or another version of the program wrote them")
 
-// New derives the codec of T. The error says what in T would be lost.
+// New derives the codec of T. If T cannot be encoded completely, the error names the part that would be lost.
 func New[T any]() (Codec[T], error) {
 	var f any
 	switch any(*new(T)).(type) {
@@ -98,19 +98,19 @@ func fixed[T any](to func(T) uint64, from func(uint64) T) Codec[T] {
 	}
 }
 
-// derived goes through the type once, and not again for each value.
+// derived builds a codec with reflection. It inspects the type once, instead of once for each value.
 func derived[T any]() (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	c, err := (&compiler{known: map[reflect.Type]*coder{}}).compile(t, t.String())
 	if err != nil {
 		return Codec[T]{}, err
 	}
-	// Values are read and made here, so that none is made for reflect alone.
+	// All values are encoded from and decoded into this variable, so that reflection causes no allocation.
 	room, zero := new(T), *new(T)
 	leaves := c.leaves(reflect.ValueOf(room).Elem())
 	w, r := new(writer), new(reader)
 	first := func(b []byte) (T, []byte, error) {
-		*room = zero // a panic may have left something
+		*room = zero // a panic may have left a partial value
 		*r = reader{b: b}
 		for i := range leaves {
 			leaves[i].read(r, leaves[i].value)
@@ -140,7 +140,7 @@ func derived[T any]() (Codec[T], error) {
 	}, nil
 }
 
-// maxDepth is how many pointers, lists and maps may be in each other.
+// maxDepth is how deeply pointers, lists and maps may be nested.
 const maxDepth = 100_000
 
 type writer struct {
@@ -156,7 +156,7 @@ func (w *writer) bytes(v []byte) {
 	w.b = append(w.b, v...)
 }
 
-// enter is false where the value is too deep.
+// enter descends one level, and returns false if the value is nested too deeply.
 func (w *writer) enter() bool {
 	w.depth++
 	if w.depth > maxDepth && w.err == nil {
@@ -199,7 +199,7 @@ func (r *reader) varint() int64 {
 	return v
 }
 
-// bytes are those of the message: they must be copied.
+// bytes reads a byte string. The result points into the message, so the caller must copy it.
 func (r *reader) bytes() []byte {
 	n := r.uvarint()
 	if n > uint64(len(r.b)) {
@@ -211,8 +211,8 @@ func (r *reader) bytes() []byte {
 	return v
 }
 
-// sharedBytes is how many bytes at the end of a value are copied at once for all strings among them. It bounds the memory that a short
-// string keeps alive.
+// sharedBytes is the size of the tail of a value that is copied once and shared by all strings in that tail. It limits the memory
+// that a short string keeps alive.
 const sharedBytes = 256
 
 func (r *reader) string() string {
@@ -238,7 +238,8 @@ func (r *reader) uint64() uint64 {
 	return v
 }
 
-// length is that of a list or map, one too high so that 0 is left for nil. Of elements that take no bytes there may be any number.
+// length reads the length of a list or map. The encoding stores the length plus one, and 0 for nil. If the elements take no bytes,
+// the length is not limited by the size of the input.
 func (r *reader) length(elements bool) (n int, null bool) {
 	v := r.uvarint()
 	if v == 0 {

@@ -10,11 +10,11 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// coder writes and reads values of one type. Those to be read into are zero.
+// coder writes and reads values of one type. It reads only into zero values.
 type coder struct {
 	write func(w *writer, v reflect.Value)
 	read  func(r *reader, v reflect.Value)
-	// takes: each value has at least one byte.
+	// takes is set if every encoded value has at least one byte.
 	takes bool
 	// fields is not nil for a struct that is written field by field.
 	fields []field
@@ -32,7 +32,7 @@ type leaf struct {
 	value reflect.Value
 }
 
-// leaves splits a variable into its fields, and those into theirs, so that they need not be looked up for each value.
+// leaves flattens a variable into its fields, recursively, so that the fields need not be looked up for each value.
 func (c *coder) leaves(v reflect.Value) (all []leaf) {
 	if c.fields == nil {
 		return []leaf{{c, v}}
@@ -43,7 +43,7 @@ func (c *coder) leaves(v reflect.Value) (all []leaf) {
 	return all
 }
 
-// compiler remembers types, since they may have themselves in them.
+// compiler builds coders. It caches them by type, because types may be recursive.
 type compiler struct{ known map[reflect.Type]*coder }
 
 var (
@@ -51,7 +51,7 @@ var (
 	timeType     = reflect.TypeFor[time.Time]()
 )
 
-// compile finds the coder of a type. path says where it is, for people.
+// compile returns the coder of a type. path locates the type in error messages.
 func (c *compiler) compile(t reflect.Type, path string) (*coder, error) {
 	if k := c.known[t]; k != nil {
 		return k, nil
@@ -253,7 +253,7 @@ func (c *compiler) pointer(t reflect.Type, path string) (coder, error) {
 	}}, nil
 }
 
-// structure takes the exported fields. What is in others only the type itself can write.
+// structure returns a coder for the exported fields of a struct. Unexported fields can be encoded only by the type's own methods.
 func (c *compiler) structure(t reflect.Type, path string) (coder, error) {
 	fields := []field{}
 	var out coder

@@ -62,7 +62,7 @@ var forms = []form{
 	},
 }
 
-// marshaled returns the coder of a struct with a field that nobody else may read, if the type writes and reads itself.
+// marshaled returns the coder of a struct that has unexported fields, if the type has methods to marshal and unmarshal itself.
 func (c *compiler) marshaled(t reflect.Type, path string) (coder, error) {
 	p := reflect.PointerTo(t)
 	for _, f := range forms {
@@ -93,7 +93,7 @@ func (c *compiler) marshaled(t reflect.Type, path string) (coder, error) {
 	return coder{}, fmt.Errorf("%s is not exported and would be lost", path)
 }
 
-// promoted reports whether the methods are those of an embedded field, which know nothing of the others.
+// promoted reports whether the methods are promoted from an embedded field, in which case they ignore the other fields.
 func promoted(t reflect.Type, f form) bool {
 	for i := range t.NumField() {
 		e := t.Field(i)
@@ -104,14 +104,14 @@ func promoted(t reflect.Type, f form) bool {
 	return false
 }
 
-// Zones of a time.
+// The kinds of time zone in an encoded time.
 const (
 	utc = iota
 	local
 	named
 )
 
-// writeTime keeps the zone, which MarshalBinary does not: a day later may be another offset.
+// writeTime encodes a time with its zone. MarshalBinary keeps only the offset, and the zone's offset may be different a day later.
 func writeTime(w *writer, v reflect.Value) {
 	t, ok := v.Interface().(time.Time)
 	if !ok {
@@ -151,13 +151,13 @@ type zone struct {
 
 var locations sync.Map // zone -> *time.Location
 
-// location returns the zone of that name, if it has one and the offset is its own then.
+// location returns the named zone if it exists and has the recorded offset at time t.
 func location(z zone, t time.Time) *time.Location {
 	if l, ok := locations.Load(z); ok {
 		return l.(*time.Location)
 	}
 	l := time.FixedZone(z.name, z.offset)
-	if strings.Contains(z.name, "/") { // others may be abbreviations, which a fixed zone has
+	if strings.Contains(z.name, "/") { // other names may be abbreviations of fixed zones
 		if found, err := time.LoadLocation(z.name); err == nil {
 			if _, offset := t.In(found).Zone(); offset == z.offset {
 				l = found

@@ -20,40 +20,39 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Faults are how often something goes wrong, as shares of messages up, or of
-// ticks where nothing is said else.
+// Faults holds the probability of each fault. It applies to each message from the client, unless the field says that it applies to
+// each tick.
 type Faults struct {
-	// Lose breaks the stream before a message is looked at, LoseAnswer after.
+	// Lose breaks the stream before a message is handled, and LoseAnswer breaks it afterwards.
 	Lose, LoseAnswer float64
-	// FenceOwn says Fenced with the stream's own attempt.
+	// FenceOwn sends Fenced with the stream's own attempt.
 	FenceOwn float64
-	// HoldAck keeps an acknowledgement back until the next one, or the next tick.
+	// HoldAck delays an acknowledgement until the next acknowledgement or the next tick.
 	HoldAck float64
-	// Abort is the share of ticks that abort the pending checkpoint, Reassign of
-	// those that give the subtask to a standby.
+	// Abort is the probability that a tick aborts the pending checkpoint. Reassign is the probability that a tick moves the subtask
+	// to a standby.
 	Abort, Reassign float64
 }
 
-// framesInFlight is the window that clients are told.
+// framesInFlight is the window size that the cluster announces to clients.
 const framesInFlight = 3
 
-// Cluster is one job with one subtask, and nodes that keep the rules of
-// docs/protocol.md while they break streams.
+// Cluster simulates one job with one subtask. Its nodes follow the rules of docs/protocol.md, but break streams at random.
 type Cluster struct {
 	holdfastv1.UnimplementedOperatorServiceServer
 	holdfastv1.UnimplementedJobServiceServer
 	Addresses []string
 	Splits    []*holdfastv1.Split
 	Faults    Faults
-	// Checkpoints is whether the job has them.
+	// Checkpoints is set if the job takes checkpoints.
 	Checkpoints bool
-	// Interval is the least time from one checkpoint to the next.
+	// Interval is the minimum time between two checkpoints.
 	Interval time.Duration
-	// Forgetful: changes are acknowledged and thrown away, for benchmarks of clients.
+	// Forgetful makes the cluster acknowledge changes and discard them, for benchmarks of clients.
 	Forgetful bool
-	// CoPartitioned is what Assign says.
+	// CoPartitioned is the value that is sent in Assign.
 	CoPartitioned bool
-	// Sinks are limits for clients whose output the cluster publishes, and what that is.
+	// Sinks configures how the cluster receives the output that it publishes.
 	Sinks Sinks
 
 	t   testing.TB
@@ -76,19 +75,19 @@ type Cluster struct {
 	lastID   uint64
 	newest   uint64
 	sinks    attemptOutput
-	// endAfter is what EndOfInput said, of endAttempt.
+	// endAfter is the sequence number in the EndOfInput of attempt endAttempt.
 	endAttempt, endAfter uint64
-	// Counts of what happened, to see that the faults did.
+	// Event counts, with which a test checks that the faults really happened.
 	Resumes, Assigns, Completed, Breaks int
 	Final                               *Version
 	finished                            bool
 }
 
-// Version is state and positions at one cut.
+// Version holds the state and the source positions at one cut.
 type Version struct {
 	State     map[string]string
 	Positions []*holdfastv1.Position
-	// Output is what is published with it, by sink.
+	// Output holds the records that are published with this version, by sink.
 	Output map[string][]sink.Record
 }
 
@@ -138,7 +137,8 @@ func (c *Cluster) Submit(_ context.Context, r *holdfastv1.SubmitRequest) (*holdf
 	return &holdfastv1.SubmitResponse{JobId: "job"}, nil
 }
 
-// isStranger reports whether a stream is of another program: that of an earlier test, which is still ending and had a node at the same port.
+// isStranger reports whether a stream belongs to another program. The program of an earlier test may still be stopping, and its
+// node may have used the same port.
 func (c *Cluster) isStranger(h *holdfastv1.Hello) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -249,7 +249,7 @@ func (l *link) send(m any) {
 
 func (l *link) cut() { l.breaking.Do(func() { close(l.broken) }) }
 
-// leave forgets a stream; its subtask waits for a resume or for another one.
+// leave forgets a stream. Its subtask then waits for a resume or for another stream.
 func (c *Cluster) leave(l *link) {
 	l.cut()
 	c.mu.Lock()
@@ -299,15 +299,15 @@ func (c *Cluster) hello(l *link) {
 	c.place()
 }
 
-// loseAttemptOf gives up the current attempt if it is of the slot that now says
-// Hello without knowing it: it went to a stream of that slot that had broken.
+// loseAttemptOf abandons the current attempt if its slot now sends a Hello that does not mention it. In that case, the attempt was
+// assigned to a stream that had already broken.
 func (c *Cluster) loseAttemptOf(l *link) {
 	if c.instance == l.hello.GetInstanceId() {
 		c.instance, c.owner = "", nil
 	}
 }
 
-// place assigns the subtask where nobody has it.
+// place assigns the subtask if no slot runs it.
 func (c *Cluster) place() {
 	if c.instance != "" || c.finished || c.spec == nil {
 		return
@@ -366,7 +366,7 @@ func (c *Cluster) end(l *link) {
 
 func (c *Cluster) chance(p float64) bool { return p > 0 && c.rng.Float64() < p }
 
-// Fingerprint names one cell of state.
+// Fingerprint returns a string that identifies one cell of state.
 func Fingerprint(state uint32, group *uint32, key string) string {
 	if group == nil {
 		return fmt.Sprintf("%d/%s", state, key)
@@ -410,7 +410,7 @@ func (c *Cluster) tickLocked() {
 			c.assign(l)
 			break
 		}
-		// The old one may learn of it late, or only by a Fenced.
+		// The old owner may learn of the move late, or only from a Fenced message.
 		if c.chance(0.5) {
 			c.standby[old] = true
 			old.send(&holdfastv1.HostMessage_Revoke{Revoke: &holdfastv1.Revoke{FencingToken: old.token}})

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// handle takes one message up, unless a fault takes it first.
+// handle processes one message from a client, unless a fault drops it.
 func (c *Cluster) handle(l *link, m *holdfastv1.OperatorMessage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -25,7 +25,7 @@ func (c *Cluster) handle(l *link, m *holdfastv1.OperatorMessage) {
 		return
 	}
 	if c.chance(c.Faults.FenceOwn) && c.owner == l {
-		// Nothing of the stream counts any more, or a frame would be missing.
+		// Ignore all later messages of this stream. Otherwise there would be a gap in the frames.
 		l.fenced = true
 		l.send(&holdfastv1.HostMessage_Fenced{Fenced: &holdfastv1.Fenced{FencingToken: c.token, Attempt: c.attempt}})
 		return
@@ -48,7 +48,7 @@ func (c *Cluster) apply(l *link, m *holdfastv1.OperatorMessage, answer func(any)
 	case token > l.token:
 		c.t.Errorf("token %d was never given out on this stream, whose token is %d: %v", token, l.token, m)
 	case token < l.token:
-		// Of an older attempt or resume of the same stream: dropped.
+		// The message belongs to an older attempt or resume on the same stream. Drop it.
 	case token != c.token || c.owner != l:
 		// The subtask went to another slot.
 		c.standby[l] = true
@@ -114,7 +114,7 @@ func frameOf(m *holdfastv1.OperatorMessage) (token, seq uint64) {
 	return 0, 0
 }
 
-// rules are those of a state, by the number that assign gave it.
+// rules returns the rules of the state to which assign gave this id.
 func (c *Cluster) rules(id uint32) statevalue.State {
 	for _, op := range c.spec.GetOperators() {
 		for _, d := range op.GetStates() {
@@ -127,7 +127,7 @@ func (c *Cluster) rules(id uint32) statevalue.State {
 	return statevalue.State{}
 }
 
-// Rules returns what a descriptor says of stored values.
+// Rules returns the rules for stored values that a descriptor implies.
 func Rules(d *holdfastv1.StateDescriptor) statevalue.State {
 	s := statevalue.State{TTLMs: int64(d.GetTtl().GetTtlMs())}
 	switch d.GetKind() {
@@ -152,7 +152,7 @@ func (c *Cluster) ops(f *holdfastv1.Flush) []Op {
 	return Ops(f)
 }
 
-// applyFrame is what the log does with a frame in its place.
+// applyFrame applies a frame that arrives in sequence, as the replicated log would.
 func (c *Cluster) applyFrame(l *link, m *holdfastv1.OperatorMessage) {
 	for _, op := range c.ops(m.GetFlush()) {
 		k, s := Fingerprint(op.State, op.Group, op.Key), c.rules(op.State)

@@ -10,28 +10,26 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Sinks is how a cluster takes output that it publishes.
+// Sinks configures how a cluster receives the output that it publishes.
 type Sinks struct {
-	// MessageBytes and InFlight are told as limits; 0 is the default.
+	// MessageBytes and InFlight are announced to clients as limits. If they are 0, the defaults apply.
 	MessageBytes, InFlight uint32
-	// HoldAck is the share of SinkAck that are kept back until the next one.
+	// HoldAck is the probability that a SinkAck is delayed until the next one.
 	HoldAck float64
-	// PerRecord is the most batches that a record may put out.
+	// PerRecord is the maximum number of batches that one record may emit.
 	PerRecord int
-	// Batches counts those that came.
+	// Batches counts the batches received.
 	Batches int
 }
 
-// attemptOutput is what came of the current attempt, and what the completed checkpoints
-// have published.
+// attemptOutput holds the output of the current attempt, and the output that completed checkpoints have published.
 type attemptOutput struct {
 	sent, kept uint64
 	records    []put
-	// cuts are how many records came before each BarrierPassed, done before that of the
-	// newest completed checkpoint.
+	// cuts holds the number of records received before each BarrierPassed. done is that number for the newest completed checkpoint.
 	cuts map[uint64]int
 	done int
-	// published is by sink.
+	// published holds the published records by sink.
 	published map[string][]sink.Record
 }
 
@@ -55,7 +53,7 @@ func (c *Cluster) publishers() (sinks []*holdfastv1.Operator) {
 
 func (c *Cluster) publishes() bool { return len(c.publishers()) > 0 }
 
-// assignSinks numbers the sinks of a new attempt. It begins with nothing put out (E5).
+// assignSinks numbers the sinks of a new attempt. The attempt begins without any output (E5).
 func (c *Cluster) assignSinks(a *holdfastv1.Assign) {
 	for i, op := range c.publishers() {
 		a.Sinks = append(a.Sinks, &holdfastv1.SinkId{OperatorUid: op.GetUid(), Id: uint32(i + 1)})
@@ -63,7 +61,7 @@ func (c *Cluster) assignSinks(a *holdfastv1.Assign) {
 	c.sinks = attemptOutput{cuts: map[uint64]int{}, published: c.sinks.published}
 }
 
-// takeOutput takes a batch of the current attempt.
+// takeOutput receives a batch of output from the current attempt.
 func (c *Cluster) takeOutput(m *holdfastv1.SinkOutput, answer func(any)) {
 	o := &c.sinks
 	if m.GetOutputSeq() != o.sent+1 {
@@ -93,14 +91,14 @@ func (c *Cluster) ackOutput(answer func(any)) {
 	}
 }
 
-// cutOutput notes that everything so far is before the cut of a checkpoint (rule 12.2).
+// cutOutput notes that all output so far precedes the cut of a checkpoint (rule 12.2).
 func (c *Cluster) cutOutput(checkpoint uint64) {
 	if c.sinks.cuts != nil {
 		c.sinks.cuts[checkpoint] = len(c.sinks.records)
 	}
 }
 
-// publishOutput publishes what is before the cut of a checkpoint that completes.
+// publishOutput publishes the output that precedes the cut of a completed checkpoint.
 func (c *Cluster) publishOutput(checkpoint uint64) {
 	o := &c.sinks
 	cut, ok := o.cuts[checkpoint]
@@ -116,7 +114,7 @@ func (c *Cluster) publishOutput(checkpoint uint64) {
 	o.done = max(cut, o.done)
 }
 
-// published returns a copy of what is published.
+// published returns a copy of the published records.
 func (c *Cluster) published() map[string][]sink.Record {
 	out := maps.Clone(c.sinks.published)
 	for uid := range out {

@@ -20,7 +20,7 @@ func (s *Stream) InputProcessed() *holdfastv1.InputProcessed {
 	return m.GetInputProcessed()
 }
 
-// Columns makes a batch of records. Their topics and headers are left out.
+// Columns encodes records as a batch. It omits their topics and headers.
 func Columns(records ...sink.Record) *holdfastv1.OutputBatch {
 	b := &holdfastv1.OutputBatch{}
 	for _, r := range records {
@@ -31,7 +31,7 @@ func Columns(records ...sink.Record) *holdfastv1.OutputBatch {
 	return b
 }
 
-// length is one too high, so that 0 is left for null.
+// length returns the length of v plus one, or 0 if v is nil.
 func length(v []byte) uint32 {
 	if v == nil {
 		return 0

@@ -117,7 +117,7 @@ func (s *Stream) Barrier(token, n uint64) {
 	}})
 }
 
-// BarrierThen sends the Barrier of a savepoint with what comes after its cut.
+// BarrierThen sends the Barrier of a savepoint, with the action that follows its cut.
 func (s *Stream) BarrierThen(token, n uint64, then holdfastv1.BarrierThen) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Barrier{Barrier: &holdfastv1.Barrier{
 		FencingToken: token, CheckpointId: n, Kind: holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT, Then: then,
@@ -210,7 +210,7 @@ func (s *Stream) Answer(g *holdfastv1.Get, state map[string]string) {
 	}))
 }
 
-// AnswerGet makes the Values of a Get.
+// AnswerGet builds the Values message that answers a Get.
 func AnswerGet(g *holdfastv1.Get, look func(sec *holdfastv1.KeySection, key string) (string, bool)) *holdfastv1.Values {
 	v := &holdfastv1.Values{FencingToken: g.GetFencingToken(), RequestId: g.GetRequestId(), Last: true, TimeMs: time.Now().UnixMilli()}
 	for i, sec := range g.GetSections() {
@@ -233,7 +233,7 @@ func AnswerGet(g *holdfastv1.Get, look func(sec *holdfastv1.KeySection, key stri
 	return v
 }
 
-// Cells takes a column apart.
+// Cells splits a column into its cells.
 func Cells(column []byte, lengths []uint32) []string {
 	out := make([]string, len(lengths))
 	for i, n := range lengths {
@@ -252,7 +252,7 @@ type Op struct {
 	Value string
 }
 
-// Ops takes a flush apart.
+// Ops decodes a flush into its operations.
 func Ops(f *holdfastv1.Flush) []Op {
 	var ops []Op
 	for _, sec := range f.GetSections() {

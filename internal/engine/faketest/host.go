@@ -1,6 +1,5 @@
-// Package faketest plays a node for tests of the client: a host that a test
-// scripts message by message, and one that keeps the rules by itself while it
-// breaks what may break.
+// Package faketest simulates nodes for tests of the client. A test scripts a [Host] message by message. A [Cluster] follows the
+// protocol by itself, and injects the faults that the protocol allows.
 package faketest
 
 import (
@@ -22,7 +21,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Patience is how long a test waits for what must come.
+// Patience is how long a test waits for an expected event.
 const Patience = 10 * time.Second
 
 // Host is a scripted node.
@@ -31,7 +30,7 @@ type Host struct {
 	holdfastv1.UnimplementedJobServiceServer
 
 	Address string
-	// Submitted gets every Submit; Answer answers it.
+	// Submitted receives every Submit request, and Answer produces the response.
 	Submitted chan *holdfastv1.SubmitRequest
 	Answer    func(*holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error)
 	// Attached answers Attach.
@@ -86,7 +85,7 @@ func (h *Host) Attach(_ context.Context, r *holdfastv1.AttachRequest) (*holdfast
 	return h.Attached(r)
 }
 
-// Run implements OperatorService: the stream waits for what the test does.
+// Run implements OperatorService. It keeps the stream open while the test drives it.
 func (h *Host) Run(s holdfastv1.OperatorService_RunServer) error {
 	st := &Stream{t: h.t, stream: s, up: make(chan *holdfastv1.OperatorMessage, 1<<16), end: make(chan error, 1)}
 	st.echo.Store(true)
@@ -120,7 +119,7 @@ func (h *Host) Accept() *Stream {
 	}
 }
 
-// Waiting returns the next stream, nil if none is opened within d.
+// Waiting returns the next stream, or nil if none is opened within d.
 func (h *Host) Waiting(d time.Duration) *Stream {
 	select {
 	case s := <-h.streams:
@@ -158,11 +157,11 @@ type Stream struct {
 	echo   atomic.Bool
 	// HalfClosed is set once the client has closed its side.
 	HalfClosed atomic.Bool
-	// Heartbeats counts those that came.
+	// Heartbeats counts the heartbeats received.
 	Heartbeats atomic.Int64
-	// Source is what the newest of them said.
+	// Source is the source progress in the newest heartbeat.
 	Source atomic.Pointer[holdfastv1.SourceProgress]
-	// Heartbeat is the newest one.
+	// Heartbeat is the newest heartbeat.
 	Heartbeat atomic.Pointer[holdfastv1.Heartbeat]
 	sendMu    sync.Mutex
 	samples   atomic.Pointer[[]*holdfastv1.RecordSample]
@@ -211,7 +210,7 @@ func (s *Stream) Echo() {
 // StopEcho lets heartbeats go unanswered from now on.
 func (s *Stream) StopEcho() { s.echo.Store(false) }
 
-// Welcome welcomes the client; w may set what differs from short intervals.
+// Welcome sends a Welcome with short intervals. Fields that are set in w override them.
 func (s *Stream) Welcome(w *holdfastv1.Welcome) {
 	s.t.Helper()
 	if w == nil {
@@ -224,14 +223,14 @@ func (s *Stream) Welcome(w *holdfastv1.Welcome) {
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Welcome{Welcome: w}})
 }
 
-// Send sends one message down. A stream that the client left is no error.
+// Send sends one message to the client. It is not an error if the client has closed the stream.
 func (s *Stream) Send(m *holdfastv1.HostMessage) {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
 	_ = s.stream.Send(m)
 }
 
-// Break ends the stream as a node does that stops.
+// Break ends the stream the way a stopping node does.
 func (s *Stream) Break() { s.End(status.Error(codes.Unavailable, "the test broke the stream")) }
 
 // End ends the stream with an error, or with OK.
@@ -258,7 +257,7 @@ func (s *Stream) Closed() {
 	}
 }
 
-// Next waits for the next message up, heartbeats apart.
+// Next waits for the client's next message, and skips heartbeats.
 func (s *Stream) Next() *holdfastv1.OperatorMessage {
 	s.t.Helper()
 	select {
@@ -273,8 +272,8 @@ func (s *Stream) Next() *holdfastv1.OperatorMessage {
 	}
 }
 
-// Poll waits at most d for the next message up, heartbeats apart. left: the client has
-// left the stream, and nothing more comes.
+// Poll waits at most d for the client's next message, and skips heartbeats. left is true if the client has closed the stream and no
+// messages remain.
 func (s *Stream) Poll(d time.Duration) (m *holdfastv1.OperatorMessage, left bool) {
 	select {
 	case m, ok := <-s.up:
@@ -284,7 +283,7 @@ func (s *Stream) Poll(d time.Duration) (m *holdfastv1.OperatorMessage, left bool
 	}
 }
 
-// Quiet fails the test if a message comes up within d.
+// Quiet fails the test if the client sends a message within d.
 func (s *Stream) Quiet(d time.Duration) {
 	s.t.Helper()
 	select {
@@ -296,7 +295,7 @@ func (s *Stream) Quiet(d time.Duration) {
 	}
 }
 
-// Status makes an error with the reason where a client looks for it.
+// Status returns a gRPC error with the reason in the details that a client reads.
 func Status(code codes.Code, reason string) error {
 	st, err := status.New(code, "from the test").WithDetails(&errdetails.ErrorInfo{
 		Reason: reason, Domain: "holdfast", Metadata: map[string]string{"outcome": "final"},

@@ -2,7 +2,7 @@ package faketest
 
 import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
-// Origins returns the records of sources from which those of a batch come, nil for each that says none.
+// Origins returns, for each record of a batch, the source record that it came from, or nil if the batch names none.
 func Origins(b *holdfastv1.OutputBatch) []*holdfastv1.RecordPlace {
 	out := make([]*holdfastv1.RecordPlace, len(b.GetKeyLengths()))
 	for i, offset := range b.GetRecordOffsets() {
@@ -17,7 +17,7 @@ func Origins(b *holdfastv1.OutputBatch) []*holdfastv1.RecordPlace {
 	return out
 }
 
-// SetOrigins makes the columns of which Origins are these.
+// SetOrigins encodes places into the origin columns of a batch. It is the inverse of Origins.
 func SetOrigins(b *holdfastv1.OutputBatch, places []*holdfastv1.RecordPlace) {
 	for i, p := range places {
 		b.Origins = append(b.Origins, &holdfastv1.Origin{OperatorUid: p.GetOperatorUid(), Topic: p.GetTopic(), Partition: p.GetPartition(), Offset: p.GetOffset()})

@@ -24,8 +24,8 @@ func (s *Stream) SinkAck(token, through uint64) {
 	}})
 }
 
-// OutputRecords takes a batch apart; topics are those of the sink. A batch whose columns
-// do not fit together has none.
+// OutputRecords decodes a batch into records. topics lists the sink's topics. It returns no records if the columns are
+// inconsistent.
 func OutputRecords(b *holdfastv1.OutputBatch, topics []string) []sink.Record {
 	n := len(b.GetKeyLengths())
 	fits := func(column int) bool { return column == 0 || column == n }
@@ -59,7 +59,7 @@ func OutputRecords(b *holdfastv1.OutputBatch, topics []string) []sink.Record {
 	return out
 }
 
-// nullable takes the first cell of a column whose lengths are one too high.
+// nullable splits the first cell off a column. length is the cell's length plus one, or 0 for null.
 func nullable(column []byte, length uint32) (cell, rest []byte) {
 	switch length {
 	case 0:

@@ -17,11 +17,12 @@ import (
 
 // guess is the address that a program tries if it names no node.
 type guess struct {
-	// where is empty where nodes were named.
+	// where is empty if the program named its nodes.
 	where, advice string
 }
 
-// findNodes chooses the nodes that were named, or else this machine's current local cluster, or else DefaultAddress.
+// findNodes chooses the nodes to connect to: the configured ones, or else this machine's current local cluster, or else
+// DefaultAddress.
 func (e *Environment) findNodes() {
 	if len(e.Addresses) > 0 {
 		for _, a := range e.Addresses {
@@ -33,7 +34,7 @@ func (e *Environment) findNodes() {
 	e.guessed = guess{defaultAddress, "`holdfast cluster start` starts a cluster on this machine; HOLDFAST_ADDRESS names another one"}
 	path, err := localcluster.Path()
 	if err != nil {
-		return // without a home there is no local cluster
+		return // without a home directory there is no local cluster
 	}
 	c, err := localcluster.Load(path)
 	switch {
@@ -61,14 +62,14 @@ func localSettings(t *localcluster.TLS) grpctls.Settings {
 	}
 }
 
-// secure sets how connections are secured.
+// secure applies the TLS settings and credentials for connections.
 func (e *Environment) secure(s grpctls.Settings) {
 	client, err := s.Open()
 	e.Problem(err)
 	e.Credentials = func(address string) credentials.TransportCredentials { return client.For(address) }
 }
 
-// checkAddress refuses an address without a port, for which gRPC would take 443.
+// checkAddress rejects an address without a port, because gRPC would use port 443.
 func checkAddress(address string) error {
 	if strings.HasPrefix(address, "unix") || strings.Contains(address, "://") {
 		return nil

@@ -29,8 +29,8 @@ func (e *Environment) AttachTo(job string) *Attached {
 	return &Attached{chain.Attachment{Graph: e.Graph, Job: job}, e}
 }
 
-// attachEvery is how often the cluster is asked which generations of the job want the functions: a new version of the job's
-// program takes over once it has all of its streams.
+// attachEvery is how often the program asks the cluster which generations of the job need its functions. A new version of the job
+// takes over only when all of its streams are connected.
 const attachEvery = 2 * time.Second
 
 // Execute waits until the job has the operators, and runs their functions until the job ends or a signal stops the process.
@@ -78,11 +78,11 @@ type generations struct {
 	a         *Attached
 	addresses *slot.Addresses
 	asked     int
-	// known are the generations that are served, or were; running counts those that are.
+	// known holds every generation that this program has served. running counts the generations that it is still serving.
 	known   map[string]bool
 	running int
 	ended   chan error
-	// over is set once a generation has ended by itself, with this result.
+	// over is set once a generation has ended by itself. Its result is stored with it.
 	over   bool
 	result error
 	logged string
@@ -94,7 +94,7 @@ func (s *generations) run(ctx context.Context) error {
 		switch {
 		case err != nil && s.running == 0:
 			return err
-		case err != nil: // the job that works goes on
+		case err != nil: // a running job continues
 			s.log(err.Error())
 		}
 		for _, job := range answer.GetJobs() {
@@ -150,14 +150,14 @@ func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
 	spec := &holdfastv1.JobSpec{Name: s.a.Job, RecordErrorAction: job.GetRecordErrorAction()}
 	r := &reporter{env: e, addresses: s.addresses, jobID: job.GetJobId(), busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
 	reports, stopReports := context.WithCancel(ctx)
-	go func() { _ = r.run(reports) }() // the program of the job ends with its problem, and this one stays
+	go func() { _ = r.run(reports) }() // the job's own program exits on a problem, but this one keeps running
 	go func() {
 		defer stopReports()
 		s.ended <- e.runSlots(ctx, spec, s.a.Nodes, r, int(job.GetStreams()))
 	}()
 }
 
-// ask asks one node after the other until one answers.
+// ask tries each node in turn until one answers.
 func (s *generations) ask(ctx context.Context) (*holdfastv1.AttachResponse, error) {
 	request := &holdfastv1.AttachRequest{Job: s.a.Job, Operators: s.a.Operators}
 	for failures := 0; ; failures++ {

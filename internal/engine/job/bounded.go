@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// progressEvery is the least time between two lines about progress.
+// progressEvery is the minimum time between two progress lines in the log.
 const progressEvery = 5 * time.Second
 
 // endWatch follows a job that is expected to end (docs/simple-mode.md, S28).
@@ -48,13 +48,13 @@ func (w *endWatch) obstacle(job *holdfastv1.JobDescription, now time.Time) error
 	return nil
 }
 
-// obstacleError is a problem that a program would meet again until a person acts.
+// obstacleError is a problem that would recur after every restart until a person fixes it.
 type obstacleError struct{ cause *slot.FatalError }
 
 // Error implements error.
 func (e *obstacleError) Error() string { return e.cause.Message }
 
-// Unwrap gives the reason to errors.As.
+// Unwrap returns the cause, for errors.As.
 func (e *obstacleError) Unwrap() error { return e.cause }
 
 func stuck(what string, why *holdfastv1.Error) error {
@@ -82,7 +82,8 @@ func (r *reporter) retryInput(ctx context.Context) {
 	}
 }
 
-// awaitOutput returns once the nodes have written all output of a finished job. Output for Kafka that makes no progress is left to them.
+// awaitOutput returns once the nodes have written all output of a finished job. It does not wait for Kafka output that makes no
+// progress, which the nodes keep retrying.
 func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) error {
 	if !publishes(spec) {
 		return nil

@@ -14,7 +14,7 @@ import (
 type defaults struct {
 	job config.Job
 	set func(key string) bool
-	// notes are told once there is a logger.
+	// notes are logged as soon as a logger exists.
 	notes []string
 }
 
@@ -80,8 +80,8 @@ func (e *Environment) readCheckpointStorage() {
 
 func milliseconds(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 
-// stateBackend returns the program's backend, or else the configured one; without a name the cluster chooses. The size limit
-// defaults to the configured one.
+// stateBackend returns the backend that the program has set, or else the configured backend. If neither names one, the cluster
+// chooses. The size limit defaults to the configured limit.
 func (e *Environment) stateBackend() *holdfastv1.StateBackend {
 	b := &holdfastv1.StateBackend{Name: e.defaults.job.StateBackend}
 	if e.Backend != nil {

@@ -16,7 +16,8 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// deliveryPause comes between two streams for committed output, and deliveryLogEvery limits how often their ends are logged.
+// deliveryPause is the pause before a stream for committed output is reopened. deliveryLogEvery limits how often the end of such a
+// stream is logged.
 const deliveryPause, deliveryLogEvery = 250 * time.Millisecond, 10 * time.Second
 
 // deliver passes the committed output of a sink to its function until ctx ends (rule K17).
@@ -37,7 +38,7 @@ func (e *Environment) deliver(ctx context.Context, addresses *slot.Addresses, jo
 	}
 }
 
-// deliverFrom answers the batches of one stream.
+// deliverFrom opens one stream to a node, and passes each of its batches to the sink's function.
 func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *chain.Node) error {
 	conn, err := e.dial(address)
 	if err != nil {
@@ -65,7 +66,7 @@ func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *c
 	}
 }
 
-// leaveIfSilent calls leave once a node no longer answers. A stream for committed output has no heartbeats of its own.
+// leaveIfSilent calls leave when a node stops answering. A stream for committed output has no heartbeats of its own.
 func leaveIfSilent(ctx context.Context, conn *grpc.ClientConn, leave func()) {
 	for {
 		select {

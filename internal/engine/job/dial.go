@@ -77,8 +77,8 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 	return nil, err
 }
 
-// maxRequest is the default message_bytes of a node (docs/protocol.md, 10). Calls
-// come before Welcome, which could tell of another.
+// maxRequest is the default message_bytes of a node (docs/protocol.md, 10). The calls are made before a Welcome could announce a
+// different limit.
 const maxRequest = 4 << 20
 
 // refuseLarge is a unary interceptor that refuses an oversized request as the node would. Above twice the limit, the node's transport

@@ -48,7 +48,7 @@ type Environment struct {
 	FlushDelay time.Duration
 	defaults   defaults
 
-	// LogLines has the lines of Log for the nodes. It is nil if they are not forwarded.
+	// LogLines buffers the lines of Log that are forwarded to the nodes. It is nil if forwarding is off.
 	LogLines *probe.Log
 
 	// onNode is set if a node runs the job for a program in the simple mode.
@@ -101,7 +101,7 @@ func (e *Environment) process() *holdfastv1.Process {
 	} else if o != nil {
 		return &holdfastv1.Process{Host: o.Host, Pid: o.PID, Release: e.submission.release}
 	}
-	host, _ := os.Hostname() // without a name the process is shown by its id
+	host, _ := os.Hostname() // without a host name, the process is shown by its id
 	return &holdfastv1.Process{Host: probe.Cut(host, probe.MaxNameBytes), Pid: uint32(os.Getpid()), Release: e.submission.release}
 }
 

@@ -54,10 +54,10 @@ func Forbidden(r holdfastv1.ErrorReason) bool {
 	return r == holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED || r == holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED
 }
 
-// programError says that the program is not one that can run.
+// programError reports that the program is invalid and cannot run.
 type programError struct{ error }
 
-// Unwrap gives the problems to errors.Is and errors.As.
+// Unwrap returns the underlying problems, for errors.Is and errors.As.
 func (e *programError) Unwrap() error { return e.error }
 
 // SubmitError reports that the cluster refused a job, or the functions attached to a job.
@@ -72,7 +72,7 @@ type SubmitError struct {
 // Error implements error.
 func (e *SubmitError) Error() string { return fmt.Sprintf("%s %q: %v", e.call, e.job, e.Err) }
 
-// Unwrap gives the refusal to errors.As.
+// Unwrap returns the refusal, for errors.As.
 func (e *SubmitError) Unwrap() error { return e.Err }
 
 func refusedError(call, job string, f *slot.FatalError) error {

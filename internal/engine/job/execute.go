@@ -21,10 +21,9 @@ import (
 
 const (
 	submitTimeout = 10 * time.Second
-	// guessAfter is how long a program that names no node waits for an answer before it
-	// says which one it tries.
+	// guessAfter is how long a program that names no node waits for an answer before it logs the address that it is trying.
 	guessAfter = time.Second
-	// maxMessage is above the size of any host's message, including its framing.
+	// maxMessage is larger than any message from a host, including its framing.
 	maxMessage = 16 << 20
 )
 
@@ -53,7 +52,8 @@ func (e *Environment) Execute(ctx context.Context, name string) error {
 	return e.execute(ctx, spec, false)
 }
 
-// execute works for one generation of the job after the other. standsBy: the program has met the job before.
+// execute runs the generations of the job, one after another. standsBy is set if this program has already submitted or joined the
+// job.
 func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, standsBy bool) error {
 	request := &holdfastv1.SubmitRequest{
 		Spec: spec, SubmissionId: e.SubmissionID, Restore: e.Restore, TakesPartitioner: true, Release: e.submission.release,
@@ -64,7 +64,7 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {
 			return err
 		}
-		// These count for one generation, which the program has had.
+		// These options apply only to the first generation, which has now run.
 		request.Fresh, request.ReplacesGeneration, request.StandsBy = false, 0, true
 	}
 }
@@ -97,13 +97,12 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	})
 }
 
-// submit asks one node after the other until one answers, and stands by while another
-// release has the job.
+// submit tries each node in turn until one answers. It stands by while another release runs the job.
 func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, request *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
 	spec := request.GetSpec()
 	other := standby{env: e, job: spec.GetName(), heard: func() {}}
 	if e.guessed.where != "" {
-		// Also where something takes the connection and does not answer.
+		// Log the address even if something accepts the connection but never answers.
 		silent := time.AfterFunc(guessAfter, func() {
 			e.Log.Warn("no address was set; trying "+e.guessed.where, "advice", e.guessed.advice)
 		})
@@ -168,8 +167,8 @@ func (e *Environment) submitTo(ctx context.Context, address string, request *hol
 	return answer, err
 }
 
-// mayTryAgain reports whether a call may be repeated after this error. Repeating a submission is safe, whatever became of the first
-// one.
+// mayTryAgain reports whether a call may be repeated after this error. Repeating a submission is safe, whether or not the first one
+// succeeded.
 func mayTryAgain(err error) bool {
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded:

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// steadyAfter is how long a program has to live with its job until it counts as ready: a
-	// deployment then ends the program before it, which has a checkpoint to complete first.
+	// steadyAfter is how long a program must run its job before it counts as ready. A deployment then stops the previous program,
+	// which needs time to complete a checkpoint first.
 	steadyAfter = 10 * time.Second
-	// healedAfter is how long one is not ready whose attempt failed, unless another attempt
-	// holds: above the longest usual pause before a restart.
+	// healedAfter is how long a program is not ready after a failed attempt, unless a new attempt runs steadily. It exceeds the
+	// longest usual pause before a restart.
 	healedAfter = 2 * time.Minute
 )
 
@@ -25,7 +25,7 @@ type health struct {
 	readyAt time.Time
 }
 
-// openProbe answers probes where the environment asks for them.
+// openProbe starts answering readiness probes, if the environment configures them.
 func (h *health) openProbe() (*readiness.Probe, error) {
 	file, address := os.Getenv(readiness.FileVariable), os.Getenv(readiness.AddressVariable)
 	if file == "" && address == "" {
@@ -51,8 +51,8 @@ func (h *health) admitted() {
 	}
 }
 
-// standsBy notes that another release has the job. A release that failed on trial is not ready, or its deployment would stop the
-// release that replaced it.
+// standsBy notes that another release runs the job. A release that failed its trial does not count as ready, because its deployment
+// would then stop the release that replaced it.
 func (h *health) standsBy(failed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// planOfSources is for the stream that runs the sources on the nodes; nil if there are none.
+// planOfSources returns the plan for the stream that runs the job's node-side sources, or nil if there are none.
 func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) (*simplev1.Plan, assignerSteps) {
 	assigners := assignerSteps{}
 	plan := &simplev1.Plan{
@@ -44,7 +44,7 @@ func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) (*simp
 	return plan, assigners
 }
 
-// assignerSteps has the sources with timestamp assigners, by the step of the assigner.
+// assignerSteps maps the step of each timestamp assigner to its source.
 type assignerSteps map[uint32]*chain.NodeSource
 
 // answer returns the timestamps of the records of a call.
@@ -64,7 +64,7 @@ func (a assignerSteps) answer(c *simplev1.Call) *simplev1.Answer {
 	return &simplev1.Answer{Id: c.GetId(), Outputs: []*simplev1.Output{out}}
 }
 
-// runWithSources runs the slots of the program, while a node runs its sources on the nodes, if it has any.
+// runWithSources runs the program's slots. If the job has node-side sources, it has a node run them at the same time.
 func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSpec, r *reporter, submitted *holdfastv1.SubmitResponse) error {
 	plan, assigners := e.planOfSources(submitted)
 	streams := int(submitted.GetStreams())

@@ -18,7 +18,7 @@ import (
 
 // Limits on the work that one program in the simple mode can give a node.
 const (
-	// maxSlots is the most subtasks that a node runs for the program.
+	// maxSlots is the maximum number of subtasks that a node runs for the program.
 	maxSlots = 256
 	// maxWorkingCopy is the largest working copy of a subtask, in bytes.
 	maxWorkingCopy = 1 << 30
@@ -38,7 +38,7 @@ type Embedder interface {
 	AttachFailed(err error)
 }
 
-// NodeOptions replace everything that a Go program takes from its process.
+// NodeOptions replace the settings that a Go program reads from its own process.
 type NodeOptions struct {
 	// JobName and Release apply unless a variable overrides them.
 	JobName, Release string
@@ -49,7 +49,8 @@ type NodeOptions struct {
 	OwnParallelism bool
 	// ProcessID applies unless a variable overrides it.
 	ProcessID, ClientName, ClientVersion string
-	// Reports is set if the program, or the node for it, samples records. Host and PID are as in simple.proto.
+	// Reports is set if records are sampled, by the program or by the node on its behalf. Host and PID are described in
+	// simple.proto.
 	Reports bool
 	Host    string
 	PID     uint32
@@ -72,8 +73,8 @@ func OnNode(o *NodeOptions) *Environment {
 		e.Parallelism = cmp.Or(int(e.defaults.job.Parallelism), chain.AutoParallelism)
 	}
 	if o.Admitted {
-		e.submission.fresh, e.submission.replaces = false, 0 // these apply to one generation, which the program has had
-		e.health.standsBy(false)                             // it stays ready: the loss of a node is not its fault
+		e.submission.fresh, e.submission.replaces = false, 0 // these apply only to the first generation, which has run
+		e.health.standsBy(false)                             // the program stays ready, because it did not cause the loss of the node
 	}
 	e.Problem(chain.CheckRange("state.working-copy.size in the simple mode", e.CopyBytes, 0, maxWorkingCopy))
 	e.forwardLogs()
@@ -81,7 +82,7 @@ func OnNode(o *NodeOptions) *Environment {
 	return e
 }
 
-// Ready reports whether the program is to pass readiness probes. Any goroutine may call it.
+// Ready reports whether the program should pass readiness probes. It is safe for concurrent use.
 func (e *Environment) Ready() bool { return e.health.ready() }
 
 // ExecuteOnNode is Execute for an environment that OnNode has made.
@@ -107,7 +108,7 @@ func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots in
 		return &programError{err}
 	}
 	e.LogLines = nil // the program logs these lines, and forwards them itself
-	e.Slots = 0      // the variable is about the slots of the program itself
+	e.Slots = 0      // the variable applies only to the program's own slots
 	e.health.admitted()
 	r := &reporter{env: e, addresses: slot.NewAddresses(e.Addresses), jobID: jobID, busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
 	work := func(ctx context.Context) error {

@@ -16,7 +16,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// The time for a query, for its try at one node, and between two rounds over all nodes.
+// The timeout of a query, the timeout of one try at one node, and the pause between two rounds over all nodes.
 const queryTimeout, queryTry, queryPause = 30 * time.Second, 10 * time.Second, 100 * time.Millisecond
 
 // Querier sends queries to one node, and moves to the next one when that node fails. It is safe for concurrent use.
@@ -72,7 +72,7 @@ func (q *Querier) Query(ctx context.Context, r *simplev1.QueryRequest) (*simplev
 		default:
 			return nil, slot.NewFatal(err)
 		}
-		if cause == nil || len(status.Convert(err).Details()) > 0 { // a node says more than a broken connection
+		if cause == nil || len(status.Convert(err).Details()) > 0 { // a node's error is more informative than a broken connection
 			cause = err
 		}
 		q.current.Store(int32(at + 1))

@@ -22,14 +22,13 @@ import (
 const (
 	// maxRelease is the longest name of a release.
 	maxRelease = 128
-	// shortDigits of a commit or a hash tell two releases of a program apart.
+	// shortDigits is how many digits of a commit or a hash are used to name a release.
 	shortDigits = 12
-	// A program that stands by asks again after these pauses. The cluster takes one that is
-	// silent for a minute for gone.
+	// A standby program asks again after a pause in this range. The cluster considers a program gone after a minute of silence.
 	minStandBy, maxStandBy = 5 * time.Second, 15 * time.Second
 )
 
-// submission has the details that the environment gives about a submission, besides its id.
+// submission holds the details of a submission that come from environment variables, apart from its id.
 type submission struct {
 	release  string
 	fresh    bool
@@ -66,7 +65,7 @@ func readSubmission(getenv func(string) string) (submission, error) {
 	return s, errors.Join(problems...)
 }
 
-// findRelease fills in the release where the environment names none.
+// findRelease derives the name of the release if the environment sets none.
 func (e *Environment) findRelease() (err error) {
 	if e.submission.release == "" {
 		e.submission.release, err = programRelease()
@@ -84,8 +83,8 @@ func programRelease() (string, error) {
 	return executableHash()
 }
 
-// cleanRevision is empty where the build has more than the commit: changes that were not
-// committed, or modules from directories.
+// cleanRevision returns the commit of the build. It returns "" if the commit does not identify the code, because of uncommitted
+// changes or modules from local directories.
 func cleanRevision(info *debug.BuildInfo) string {
 	for _, m := range info.Deps {
 		if m.Replace != nil && m.Replace.Version == "" {
@@ -107,9 +106,9 @@ func cleanRevision(info *debug.BuildInfo) string {
 	return revision[:shortDigits]
 }
 
-// executableHash does not change while the program runs.
+// executableHash returns the hash of the running executable, which is computed only once.
 var executableHash = sync.OnceValues(func() (string, error) {
-	path := "/proc/self/exe" // what runs, also where the file was replaced since
+	path := "/proc/self/exe" // the running binary, even if its file has been replaced
 	if runtime.GOOS != "linux" {
 		var err error
 		if path, err = os.Executable(); err != nil {
@@ -138,7 +137,7 @@ func isSuperseded(err error) bool {
 	return reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
 
-// standby is a time in which another release has the job.
+// standby tracks a period during which another release runs the job.
 type standby struct {
 	env   *Environment
 	job   string
@@ -162,7 +161,7 @@ func (s *standby) wait(ctx context.Context, err error) {
 	}
 }
 
-// logSubmitted is the first line of a program about its job.
+// logSubmitted logs the program's first line about its job.
 func (e *Environment) logSubmitted(job string, answer *holdfastv1.SubmitResponse) {
 	about := []any{"job", job, "job_id", answer.GetJobId(), "joined", answer.GetJoined(), "release", e.submission.release}
 	if g := answer.GetGeneration(); g > 0 {

@@ -16,8 +16,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// How often a program asks about its job: some times soon after each other, while a
-// person may be watching its start, then rarely.
+// How often a program polls the description of its job. It polls quickly at first, while a person may be watching, and rarely
+// afterwards.
 const (
 	reportSoon, reportLater = 5 * time.Second, 30 * time.Second
 	reportsSoon             = 6
@@ -31,8 +31,8 @@ type reporter struct {
 	addresses *slot.Addresses
 	jobID     string
 	reported  map[string]bool
-	// busy counts the slots that have work, and publishes reports whether nodes publish output of the job, or it has a topic between
-	// its parts.
+	// busy counts the slots that have work. publishes is set if the nodes publish output of the job, or if the job passes records
+	// through a topic.
 	busy      *atomic.Int32
 	publishes bool
 	// looksAtSizes is shared with the slots, because the value that became too large may have been in another process.
@@ -42,7 +42,7 @@ type reporter struct {
 	end                 endWatch
 }
 
-// beside reports while work runs. It stops the work if a bounded job cannot end without a person.
+// beside reports the job's problems while work runs. It stops work if a bounded job cannot finish until a person intervenes.
 func (r *reporter) beside(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -66,7 +66,7 @@ func publishes(spec *holdfastv1.JobSpec) bool {
 
 // run reports until ctx ends, or returns the problem that keeps a bounded job from ending.
 func (r *reporter) run(ctx context.Context) error {
-	ends := false // a part of the job is about to, and others wait for it
+	ends := false // set if one part of the job is about to end and others wait for it
 	for i := 0; ; i++ {
 		pause := reportSoon
 		switch {
@@ -75,18 +75,18 @@ func (r *reporter) run(ctx context.Context) error {
 		case i >= reportsSoon:
 			pause = reportLater
 		}
-		// Programs that start together do not all ask at the same moments.
+		// Add jitter, so that programs that start together do not poll at the same time.
 		select {
 		case <-time.After(pause/2 + rand.N(pause)):
 		case <-ctx.Done():
 			return nil
 		}
 		if r.busy.Load() > 0 && !r.publishes && !r.boundedFiles {
-			continue // a job that works has nothing to say: hundreds of programs would ask for nothing
+			continue // a working job has nothing to report, and hundreds of programs may be polling
 		}
 		job, err := r.describe(ctx, r.addresses.At(i))
 		if err != nil {
-			continue // the streams say what is wrong with nodes
+			continue // the slots' streams already report problems with nodes
 		}
 		if obstacle := r.end.obstacle(job, time.Now()); obstacle != nil {
 			return obstacle

@@ -37,7 +37,7 @@ func (d defaults) unnamedStrategy(checkpoints bool) *holdfastv1.RestartStrategy 
 	case !checkpoints && d.set("restart-strategy.fixed-delay.attempts"):
 		return d.fixedDelay(d.job.Restart.FixedDelay.Attempts)
 	case !checkpoints && d.set("restart-strategy.fixed-delay.delay"):
-		// Without a strategy there is no bound, unlike in Flink.
+		// If no strategy is named, the number of restarts is unlimited, unlike in Flink.
 		return d.fixedDelay(math.MaxUint32)
 	}
 	return nil

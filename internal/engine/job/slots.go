@@ -33,7 +33,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 		}
 		if n.RunsOnNodes() {
 			if n.Source.OnNodes.ReadableHere() {
-				cfg.Sources[n.UID] = n.Source.Connector // for dead letters, which are read again
+				cfg.Sources[n.UID] = n.Source.Connector // dead letters read their records from the source again
 			}
 			continue
 		}
@@ -90,8 +90,7 @@ func slotResult(ended *holdfastv1.JobEnded, err error) error {
 	return &EndedError{Status: ended.GetStatus(), Reason: ended.GetReason()}
 }
 
-// firstResult returns the result of a slot that ended by itself; the others were only
-// told to stop.
+// firstResult returns the result of a slot that ended by itself. The other slots were merely asked to stop.
 func firstResult(results []error) error {
 	for _, err := range results {
 		if !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {

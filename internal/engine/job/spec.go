@@ -15,10 +15,10 @@ import (
 
 var jobNamePattern = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._ -]{0,127}$`)
 
-// impliedIntervalMs is the time between checkpoints in a job whose connectors need them, and that has set none.
+// impliedIntervalMs is the checkpoint interval of a job that sets none, but whose connectors need checkpoints.
 const impliedIntervalMs = 10_000
 
-// Spec checks the graph and makes the job's specification.
+// Spec checks the graph and builds the job's specification.
 func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 	if e.Checkpoint.GetIntervalMs() == 0 && e.ImpliesCheckpoints() {
 		e.Checkpoint.IntervalMs = impliedIntervalMs

@@ -11,7 +11,7 @@ import (
 	fast "github.com/goccy/go-json"
 )
 
-// Decode returns the value that json.Unmarshal makes of b. The value shares no memory with b.
+// Decode returns the value that json.Unmarshal would decode from b. The value shares no memory with b.
 func Decode[T any](b []byte) (v T, err error) {
 	switch t := traitsOf[T](); {
 	case t.quoted || t.bytes && bytes.Contains(b, []byte("null")):
@@ -30,7 +30,7 @@ func decodeOnHeap[T any](b []byte, unmarshal func([]byte, any) error) (v T, err 
 	return v, err
 }
 
-// Append appends the bytes that json.Marshal makes of a pointer to v. With a pointer, the methods of *T apply too.
+// Append appends the bytes that json.Marshal returns for a pointer to v. With a pointer, the methods of *T apply too.
 func Append[T any](dst []byte, v T) ([]byte, error) {
 	switch t := traitsOf[T](); {
 	case t.float32 || t.quoted:

@@ -9,15 +9,19 @@ import (
 	"sync"
 )
 
-// traits say what values of a type may contain that decides how they are read and written.
+// traits records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
-	// methods: a type that reads or writes itself. Such a method may keep the address of its receiver, so the value must stay in place.
+	// methods is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of its
+	// receiver, so the value must stay in place.
 	methods bool
-	// quoted: a field with the option "string". The library accepts more in the quotes than encoding/json does, such as "+7".
+	// quoted is set if the type contains a field with the option "string". The library accepts more in the quotes than
+	// encoding/json does, such as "+7".
 	quoted bool
-	// bytes: a []byte. If its key appears twice, the library does not clear it for a null.
+	// bytes is set if the type contains a []byte. If the field's key appears twice and the second value is null, the library does
+	// not clear the field.
 	bytes bool
-	// float32: a float32, or an interface that may hold one. Between two equally short decimals the library picks the other one.
+	// float32 is set if the type contains a float32, or an interface that may hold one. Given two equally short decimals, the
+	// library and encoding/json pick different ones.
 	float32 bool
 	// encoders holds idle values of *encoder[T].
 	encoders sync.Pool

@@ -20,9 +20,9 @@ type Attempt struct {
 	Samples *Samples
 
 	mu sync.Mutex
-	// times is by the uid of the operator.
+	// times maps the uid of each operator to its busy time.
 	times map[string]*busyTime
-	// remote has what the instances of a program in the simple mode have reported.
+	// remote holds the reports from the instances of a program in the simple mode.
 	remote []*Remote
 }
 
@@ -48,7 +48,7 @@ func (a *Attempt) Report(to *holdfastv1.SourceProgress) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, uid := range slices.Sorted(maps.Keys(a.times)) {
-		// The node's time for a call includes waiting for the program's other calls, so the program's own figure counts.
+		// The node's time for a call includes waiting for the program's other calls, so prefer the program's own figure.
 		if !slices.ContainsFunc(a.remote, func(r *Remote) bool { return r.uid == uid && len(r.functions) > 0 }) {
 			to.Functions = append(to.Functions, &holdfastv1.FunctionTime{OperatorUid: uid, MsPerSecond: a.times[uid].rate(time.Now())})
 		}

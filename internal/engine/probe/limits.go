@@ -7,16 +7,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The limits of rule 18.2. Clients keep them, and hosts enforce them.
+// The limits of rule 18.2. Clients stay within them, and hosts enforce them.
 const (
-	// MaxMetrics and MaxFunctions are for one subtask.
+	// MaxMetrics and MaxFunctions apply to each subtask.
 	MaxMetrics   = 200
 	MaxFunctions = 100
-	// MaxNameBytes is for the name of a metric, of its group, and of a function.
+	// MaxNameBytes limits the name of a metric, of a metric group, and of a function.
 	MaxNameBytes = 128
-	// MaxBounds is for the buckets of a histogram.
+	// MaxBounds limits the number of bucket bounds in a histogram.
 	MaxBounds = 64
-	// MaxTextBytes is for each text of a sample, and MaxLineBytes for a log line.
+	// MaxTextBytes limits each text in a sample, and MaxLineBytes limits a log line.
 	MaxTextBytes = 1 << 10
 	MaxLineBytes = 4 << 10
 )
@@ -24,7 +24,7 @@ const (
 // TooManyMetrics explains why metrics are missing.
 const TooManyMetrics = "some metrics are not reported: a subtask may have 200, with names and groups of up to 128 bytes. Do not make names from keys or values"
 
-// WithinLimits reports whether a metric has a value and keeps the limits.
+// WithinLimits reports whether a metric has a value and stays within the limits.
 func WithinLimits(m *holdfastv1.Metric) bool {
 	if h := m.GetHistogram(); h != nil && (!validBounds(h.Bounds) || len(h.Counts) != len(h.Bounds)+1) {
 		return false

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxLines bounds the lines that wait for a heartbeat; the oldest give way.
+// maxLines limits the lines that wait for a heartbeat. Beyond it, the oldest lines are dropped.
 const maxLines = 100
 
 // Log holds the log lines that a process has yet to send. It is safe for concurrent use. A nil Log keeps nothing.
@@ -42,7 +42,7 @@ func (l *Log) Take() (lines []*holdfastv1.LogLine) {
 	return lines
 }
 
-// Tee returns a logger that writes to the given one, and keeps a copy of what that one accepts from level INFO up.
+// Tee returns a logger that writes to the logger to, and also keeps a copy of each line at level INFO or above that to accepts.
 func (l *Log) Tee(to *slog.Logger) *slog.Logger { return slog.New(tee{Handler: to.Handler(), log: l}) }
 
 type tee struct {

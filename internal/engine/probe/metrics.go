@@ -17,7 +17,7 @@ import (
 // Name identifies a metric among those of its kind.
 type Name struct{ OperatorUID, Group, Name string }
 
-// Registry holds the metrics of an attempt. It is safe for concurrent use, and its zero value is ready.
+// Registry holds the metrics of an attempt. It is safe for concurrent use, and its zero value is ready to use.
 type Registry struct {
 	// log may be nil.
 	log *slog.Logger
@@ -29,7 +29,8 @@ type Registry struct {
 	truncated  bool
 }
 
-// register returns the metric of a name, which create makes if there is none. A metric beyond the limits works, but is not kept.
+// register returns the metric with a name, and calls create if it does not exist yet. A metric beyond the limits works, but is not
+// reported.
 func register[M any](r *Registry, all *map[Name]*M, n Name, create func() *M) *M {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,7 +63,7 @@ type gauge struct {
 	value float64
 }
 
-// Gauge adds a gauge, unless the name has one.
+// Gauge adds a gauge, unless one with this name exists.
 func (r *Registry) Gauge(n Name, read func() float64) {
 	register(r, &r.gauges, n, func() *gauge { return &gauge{read, math.NaN()} })
 }

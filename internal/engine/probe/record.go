@@ -31,7 +31,7 @@ func (r Record) sample() *holdfastv1.RecordSample {
 	return s
 }
 
-// text formats a value for people. It prefers JSON, which follows pointers. Looking at a value never fails a job.
+// text formats a value for display. It prefers JSON, which follows pointers. Formatting never fails the job.
 func text(v any) (shown string) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -52,7 +52,7 @@ func text(v any) (shown string) {
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
 	switch err := encoder.Encode(v); {
-	case err != nil: // the value may contain itself, which fmt would not survive
+	case err != nil: // the value may be cyclic, which would crash fmt
 		return fmt.Sprintf("(a %T that cannot be shown: %v)", v, err)
 	case b.String() == "{}\n": // no field is exported
 		return fmt.Sprintf("%+v", v)

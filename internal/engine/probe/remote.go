@@ -30,7 +30,7 @@ func (a *Attempt) Remote(uid string) *Remote {
 	return r
 }
 
-// Update takes a report. The functions must come in the same order each time.
+// Update stores a report. The functions must be listed in the same order each time.
 func (r *Remote) Update(reports []*simplev1.FunctionReport) {
 	r.attempt.mu.Lock()
 	defer r.attempt.mu.Unlock()

@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// dropsPerSecond is how many late records of an operator are sampled in a second, and how many failed ones.
+	// dropsPerSecond is how many late records are sampled per operator and second. Failed records have a separate quota of the same
+	// size.
 	dropsPerSecond = 5
-	// maxPending bounds the samples that wait for a heartbeat; the oldest give way.
+	// maxPending limits the samples that wait for a heartbeat. Beyond it, the oldest samples are dropped.
 	maxPending = 200
 )
 
@@ -29,7 +30,7 @@ type dropped struct {
 	operator string
 }
 
-// quota counts the samples in one second since 1970.
+// quota counts the samples taken in one second, which is given in Unix time.
 type quota struct{ second, used int64 }
 
 // NewSamples returns an empty Samples.
@@ -37,7 +38,7 @@ func NewSamples() *Samples { return &Samples{taps: map[string]*Tap{}, quotas: ma
 
 // Tap samples what one operator emits.
 type Tap struct {
-	// wanted is the number of records still to be sampled. It changes, like until, under the mu of samples.
+	// wanted is the number of records still to be sampled. Changes to wanted and until require samples.mu.
 	wanted  atomic.Uint32
 	until   time.Time
 	samples *Samples
@@ -72,7 +73,7 @@ func (t *Tap) left() uint32 {
 	return t.wanted.Load()
 }
 
-// IsOpen reports whether a record is wanted. It is all that a record costs while nobody looks.
+// IsOpen reports whether a record is wanted. While the tap is closed, this check is the only cost per record.
 func (t *Tap) IsOpen() bool { return t.wanted.Load() != 0 }
 
 // Add samples an emitted record, if one is still wanted.
@@ -101,7 +102,7 @@ func (s *Samples) Wanted() (byName map[string]uint32) {
 	return byName
 }
 
-// Dropped samples a late or failed record, unless the operator has had its samples for this second.
+// Dropped samples a late or failed record, unless the operator has used up its quota for this second.
 func (s *Samples) Dropped(kind holdfastv1.SampleKind, operator string, describe func() Record) {
 	of, second := dropped{kind, operator}, time.Now().Unix()
 	s.mu.Lock()

@@ -8,14 +8,14 @@ import (
 const (
 	// sampleEvery is a prime number of milliseconds, so that sampling does not keep step with timers of user code.
 	sampleEvery = 23 * time.Millisecond
-	// rateWindow is the least time over which a share is computed.
+	// rateWindow is the minimum period over which a function's share of the time is computed.
 	rateWindow = 2 * time.Second
 )
 
 // busyTime turns the total time of a function into its share of the last seconds.
 type busyTime struct {
 	total time.Duration
-	// The current window began at since, when the total was before.
+	// The current window began at the time since. before is the total at that moment.
 	since  time.Time
 	before time.Duration
 	// msPerSecond is the share in the last window.
@@ -61,7 +61,7 @@ func (a *Attempt) StopSampling() {
 	delete(sampler.attempts, a)
 }
 
-// sample runs while there are attempts. Each sample stands for the time since the previous one.
+// sample takes samples for as long as any attempt is registered. Each sample represents the time since the previous one.
 func sample() {
 	for last, running := time.Now(), true; running; {
 		time.Sleep(sampleEvery)

@@ -1,3 +1,3 @@
-// Package provisional has what operators need for results that can be withdrawn (rules U1 to U6 of docs/model/README.md): [Results] stamps
-// and withdraws them, [Inputs] keeps them apart in a receiver, and [Final] holds them until they are final.
+// Package provisional supports results that can be withdrawn (rules U1 to U6 of docs/model/README.md). [Results] stamps and
+// withdraws such results, [Inputs] stores them separately in the receiving operator, and [Final] holds them until they are final.
 package provisional

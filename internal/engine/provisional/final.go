@@ -16,7 +16,7 @@ import (
 
 // Wait says how long an operator holds provisional values.
 type Wait struct {
-	// Longest is the longest wait by the clock; 0 means no limit.
+	// Longest is the maximum wait in wall-clock time. If it is 0, there is no limit.
 	Longest time.Duration
 	// ForSink is set before a sink that appends. The longest wait is then the job's max-idle-lag, and requested results pass at once.
 	ForSink bool
@@ -44,16 +44,16 @@ func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.O
 
 // Flags in the first byte of a held value.
 const (
-	// passedOn stands alone, for a value whose longest wait is over.
+	// passedOn marks a value that was emitted because its maximum wait expired. No data follows this flag.
 	passedOn = 1
 	// revises is set if an earlier version was passed on.
 	revises = 2
 )
 
-// waitTimers is followed by the time of the values whose longest wait is over.
+// waitTimers is the prefix of a timer's name. The rest of the name is the timestamp of the values whose maximum wait has expired.
 const waitTimers = "wait:"
 
-// holding is the function of Final.
+// holding is the function of the operator that Final adds.
 type holding[T any] struct {
 	graph    *chain.Graph
 	wait     Wait
@@ -159,7 +159,7 @@ func (h *holding[T]) onTimer(f chain.Firing) error {
 	return nil
 }
 
-// endWait passes on the values of a time although they are still provisional, and remembers that.
+// endWait emits the values with one timestamp although they are still provisional, and records that they were emitted.
 func (h *holding[T]) endWait(name string) error {
 	at, err := strconv.ParseInt(name, 10, 64)
 	if err != nil {
@@ -177,7 +177,7 @@ func (h *holding[T]) endWait(name string) error {
 	return h.release(held)
 }
 
-// release passes on held values. Each fails on its own.
+// release emits held values. Each value is a unit that can fail separately.
 func (h *holding[T]) release(held []Input) error {
 	for _, in := range held {
 		if in.Data[0] == passedOn {
@@ -205,7 +205,7 @@ func letterValue(v any) any {
 	return v
 }
 
-// noticeWait reports the first result that waits because the clock has brought it forward.
+// noticeWait warns the user about the first result that has to wait because the clock, not the data, closed its window.
 func (h *holding[T]) noticeWait(at int64) {
 	const kind = "final-waits"
 	if h.op.Task.Label().GetStamp().Requested || h.op.Runtime.StrictTime() || h.op.Runtime.Noticed(h.op.UID, kind) {

@@ -14,21 +14,23 @@ import (
 	"github.com/holdfast-io/holdfast/internal/stamp"
 )
 
-// Names of timers of data time. inputTimers is followed by an origin in hexadecimal, and fires when that origin's inputs are final.
-// dropTimers is followed by TIME:ORIGIN:VERSION, and removes withdrawn inputs at the end of the batch.
+// Prefixes of the names of timers that follow data time. inputTimers is followed by an origin in hexadecimal, and its timer fires
+// when that origin's inputs are final. dropTimers is followed by TIME:ORIGIN:VERSION, and its timer removes withdrawn inputs at the
+// end of the batch.
 const inputTimers, dropTimers = "input:", "drop:"
 
-// index knows which keys of the subtask have inputs of each origin, because a withdrawal has no key. It is not stored: each attempt reads
-// it from the timers of the inputs, so it is right after a rescale too. It may name keys that have no such inputs any more.
+// index maps each origin to the keys of the subtask that have inputs from it. It is needed because a withdrawal has no key. The
+// index is not stored. Each attempt rebuilds it from the timers of the inputs, so it is also correct after a rescale. It may list
+// keys whose inputs are already gone.
 type index struct {
 	op      *chain.Operator
 	loaded  bool
 	holders map[stamp.Origin][]holder
 	// latest is the highest time of any holder.
 	latest int64
-	// purgeAt is the number of origins at which those that are final are forgotten.
+	// purgeAt is the number of origins at which the index forgets the origins that are final.
 	purgeAt int
-	// bytes is about what the inputs of each time take in state, and used is the sum.
+	// bytes holds the approximate size in state of the inputs with each timestamp, and used is the sum.
 	bytes map[int64]int
 	used  int
 	// freedThrough is the time up to which final inputs have been taken out of bytes.
@@ -44,7 +46,7 @@ type holder struct {
 
 const firstPurge = 1024
 
-// inputBytes is what an input or its timer takes in state, beside the key and the data.
+// inputBytes is the overhead in state of an input or its timer, in addition to the key and the data.
 const inputBytes = 96
 
 func newIndex(op *chain.Operator) *index {
@@ -66,7 +68,7 @@ func (x *index) load() error {
 	return err
 }
 
-// isEmpty reports whether all inputs that any key has had are final and folded in.
+// isEmpty reports whether no key has provisional inputs left: all have become final and have been folded into the state.
 func (x *index) isEmpty() (bool, error) {
 	err := x.load()
 	return x.latest <= x.op.Time.Passed, err
@@ -89,7 +91,7 @@ func (x *index) remove(origin stamp.Origin, at int64) error {
 	return x.op.Time.Set(slot.DataTime, at, inputTimers+hex.EncodeToString(origin[:]), false)
 }
 
-// count notes that the inputs of a time take more bytes, or fewer.
+// count adds bytes, which may be negative, to the size of the inputs with a timestamp.
 func (x *index) count(at int64, bytes int) {
 	x.bytes[at] += bytes
 	x.used += bytes
@@ -131,7 +133,8 @@ func (x *index) purge() {
 	x.purgeAt = max(firstPurge, 2*len(x.holders))
 }
 
-// withdraw sets a timer for each key that has inputs of the withdrawn origin. Timers fetch their states together, and a checkpoint has them.
+// withdraw sets a timer for each key that has inputs of the withdrawn origin. It uses timers because their states are fetched in
+// one request, and because checkpoints include them.
 func (x *index) withdraw(w chain.Withdrawal) error {
 	if err := x.load(); err != nil {
 		return err

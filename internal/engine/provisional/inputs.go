@@ -19,7 +19,7 @@ import (
 //	key:   time with its sign bit flipped, 8 bytes | origin, 16 bytes | number among the inputs of the origin, 4 bytes
 //	value: version, 8 bytes | with number 0, how many inputs the origin has, 4 bytes | data
 //
-// All inputs of an origin have one version. The entry overflowKey has the latest time of an input for which there was no room.
+// All inputs of an origin have the same version. The entry overflowKey has the latest time of an input for which there was no room.
 const InputsState = "provisional-inputs"
 
 const keyBytes, headBytes = 8 + len(stamp.Origin{}) + 4, 8 + 4
@@ -28,12 +28,12 @@ var overflowKey = []byte{0}
 
 var errDamaged = errors.New("the stored provisional inputs are damaged")
 
-// Input is a provisional value that is kept apart.
+// Input is a provisional value that is stored separately from the operator's final state.
 type Input struct {
 	Time    int64
 	Origin  stamp.Origin
 	Version uint64
-	// Data is what the operator needs to take the value back, or to fold it in.
+	// Data holds the information that the operator needs to withdraw the value, or to fold it into its state.
 	Data          []byte
 	number, count uint32
 }
@@ -57,7 +57,8 @@ func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[
 // lastOrigin is higher than all other origins.
 var lastOrigin = stamp.Origin(bytes.Repeat([]byte{0xff}, len(stamp.Origin{})))
 
-// Inputs keeps the provisional inputs of an operator apart until they are final (rule U3). Its methods are about the current key.
+// Inputs stores the provisional inputs of an operator separately until they are final (rule U3). Its methods apply to the current
+// key.
 type Inputs struct {
 	op *chain.Operator
 	// values is nil if the operator has no provisional inputs.
@@ -93,21 +94,21 @@ func (p *Inputs) Expected() bool {
 
 // Admission says what an operator is to do with the current value.
 type Admission struct {
-	// Outdated is set if a newer version is there already. The value is ignored.
+	// Outdated is set if a newer version has already arrived. The value must be ignored.
 	Outdated bool
 	// Late is set if the value revises a result that cannot be taken back.
 	Late bool
-	// Provisional is set if the value is to be kept apart. Otherwise it is taken as final.
+	// Provisional is set if the value must be stored separately. Otherwise it is treated as final.
 	Provisional bool
 	// Replaced are the inputs of older versions, which have been removed.
 	Replaced []Input
 
 	input Input
-	// first is the input with the number 0 if the value is not the first of its version.
+	// first is the input with the number 0 of the same version, if the value is not itself that first input.
 	first *Input
 }
 
-// Admit looks at the label of the current value, which is final once data time has reached at.
+// Admit decides from its label how to treat the current value. The value is final once data time has reached at.
 func (p *Inputs) Admit(at int64) (a Admission, err error) {
 	label := p.op.Task.Label()
 	s := label.GetStamp()
@@ -197,7 +198,7 @@ func (p *Inputs) keysBetween(from, to int64) ([]string, error) {
 	return e.MapRange(string(first.key()), string(last.key())), nil
 }
 
-// get returns the input with the time, the origin and the number of in, or nil.
+// get returns the stored input that has the same time, origin and number as in, or nil.
 func (p *Inputs) get(in Input) (*Input, error) {
 	if err := p.index.load(); err != nil {
 		return nil, err
@@ -233,7 +234,7 @@ func (p *Inputs) read(keys []string) ([]Input, error) {
 	return inputs, nil
 }
 
-// takeOrigin removes and returns the first input of an origin, and those after it.
+// takeOrigin removes and returns all inputs of an origin, starting with first.
 func (p *Inputs) takeOrigin(first *Input) ([]Input, error) {
 	inputs := []Input{*first}
 	for number := uint32(1); number < first.count; number++ {
@@ -307,7 +308,7 @@ func (p *Inputs) Replace(in Input, data []byte) error {
 	return p.values.Put(in.key(), in.value())
 }
 
-// Forget removes inputs before they are final. No withdrawal finds them any more.
+// Forget removes inputs before they are final. Later withdrawals do not find them.
 func (p *Inputs) Forget(inputs []Input) error {
 	for _, in := range inputs {
 		p.index.count(in.Time, -inputBytes-len(p.op.Key)-len(in.Data))

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/stamp"
 )
 
-// Results stamps and withdraws the results of a window or a join. It stores nothing: an origin follows from the key and the place of a
-// result, and versions only rise. Withdrawing a result that was never emitted is harmless.
+// Results stamps and withdraws the results of a window or a join. It stores nothing: an origin is derived from the key and the
+// place of a result, and versions only increase. Withdrawing a result that was never emitted is harmless.
 type Results struct {
 	op     *chain.Operator
 	stamps bool
@@ -50,10 +50,10 @@ func (r *Results) next(place stamp.Place) stamp.Stamp {
 	return stamp.Stamp{Origin: stamp.OriginOf(r.op.UID, r.op.Key, place), Version: r.op.Runtime.NextNumber()}
 }
 
-// Begin starts the work for a record or a timer. It forgets the withdrawals of one that has failed.
+// Begin must be called before each record or timer. It discards the withdrawals left by a record or timer that failed.
 func (r *Results) Begin() { r.stale = r.stale[:0] }
 
-// Withdraw takes back what the current key has emitted for a place so far. The withdrawal leaves with End, after any replacement.
+// Withdraw retracts all results that the current key has emitted for a place. End emits the withdrawal, after any replacement.
 func (r *Results) Withdraw(place stamp.Place, at int64) {
 	if r.CanStamp(at) {
 		r.stale = append(r.stale, chain.Withdrawal{Stamp: r.next(place), Time: at})

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// convoyPatience is how long a reader waits for a slower one, which is then ignored until it delivers a batch again.
+// convoyPatience is how long a reader waits for a slower reader. After that, the slower reader is ignored until it delivers another
+// batch.
 const convoyPatience = 50 * time.Millisecond
 
 // A Convoy keeps the subtasks of a source in one process close together in time while they read a backlog. Otherwise they drift further and
@@ -24,10 +25,10 @@ type Convoy struct {
 type convoyMember struct {
 	convoy *Convoy
 	source string
-	// time is the timestamp of its newest record, or 0 if it has no backlog.
+	// time is the timestamp of the reader's newest record, or 0 if the reader has no backlog.
 	time    int64
 	records int
-	// While it is ahead, it continues when follows has read due records.
+	// While this reader is ahead, it waits until the reader follows has read a total of due records.
 	follows *convoyMember
 	due     int
 	wake    chan struct{}
@@ -63,7 +64,8 @@ func (m *convoyMember) moveTo(ms int64) {
 	}
 }
 
-// wait returns when a batch may be processed. first and last are the timestamps at its ends, or 0 if the reader has no backlog.
+// wait blocks until a batch may be processed. first and last are the timestamps of its first and last record, or 0 if the reader
+// has no backlog.
 func (m *convoyMember) wait(ctx context.Context, records int, first, last int64) {
 	c := m.convoy
 	c.mu.Lock()
@@ -97,7 +99,8 @@ func (m *convoyMember) wait(ctx context.Context, records int, first, last int64)
 	m.due = min(m.due, slowest.records)
 }
 
-// slowestBefore returns the other reader of the source that is furthest back, if it has not reached a time yet. The caller holds the lock.
+// slowestBefore returns the source's other reader that is furthest behind, if that reader has not reached the time ms yet. The
+// caller holds the lock.
 func (m *convoyMember) slowestBefore(ms int64) (slowest *convoyMember) {
 	for _, o := range m.convoy.members {
 		if o != m && o.source == m.source && o.time > 0 && o.time < ms {

@@ -3,7 +3,8 @@ package reading
 import "time"
 
 const (
-	// batchTime is how long the job should need for a batch of a stateful source at most, because that batch delays checkpoints.
+	// batchTime is the target for the longest time that the job spends on one batch of a stateful source, because such a batch
+	// delays checkpoints.
 	batchTime = time.Second
 	// leastRecords is the lowest limit on the records of a poll.
 	leastRecords = 16
@@ -12,9 +13,9 @@ const (
 // pollLimit is the limit on the records of the next poll.
 type pollLimit struct {
 	most int
-	// adapts is set if the limit follows the speed of the job. Otherwise it is always most.
+	// adapts is set if the limit follows the speed of the job. Otherwise the limit is fixed at its maximum.
 	adapts bool
-	// current was the limit of the last poll, which has returned lastRecords at lastAt.
+	// current is the limit of the last poll. That poll returned lastRecords records at the time lastAt.
 	current, lastRecords int
 	lastAt               time.Time
 }

@@ -5,10 +5,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 )
 
-// recordCopies is about how many copies of a record a node makes on the way from its reader to the program.
+// recordCopies is the approximate number of copies that a node makes of a record between its reader and the program.
 const recordCopies = 3
 
-// charge awaits the memory for the largest record of a batch. It fails if the job does not fit into the node.
+// charge waits until the memory budget has room for the largest record of a batch. It fails if the job can never fit into the
+// node's memory.
 func (r *Reader) charge(b *source.Batch) error {
 	memory := r.options.Memory
 	if memory == nil {

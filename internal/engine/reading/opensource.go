@@ -7,14 +7,14 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// OpenSource has the calls that the processing goroutine may make while another goroutine polls the source. The zero value stands for a
-// source that is not open yet: it knows nothing, and ignores what it is told.
+// OpenSource offers the methods that the processing goroutine may call while another goroutine polls the source. The zero value
+// represents a source that is not open yet: its getters return nothing, and its setters do nothing.
 type OpenSource struct {
 	reader    *Reader
 	connector source.Reader
 }
 
-// OpenSource may be called once Open has succeeded.
+// OpenSource returns a handle for the processing goroutine. It may be called once Open has succeeded.
 func (r *Reader) OpenSource() OpenSource { return OpenSource{reader: r, connector: r.opened} }
 
 // Connector returns the connector's own reader, or nil if the source is not open.
@@ -27,8 +27,8 @@ func (s OpenSource) SetCreatedTopics(ids [][]byte) {
 	}
 }
 
-// CommitForDisplay passes the positions of a completed checkpoint to the connector. It leaves out the splits that the connector has not
-// been given yet; nothing of them has been read.
+// CommitForDisplay passes the positions of a completed checkpoint to the connector. It omits splits that the connector has not been
+// given yet, since no record has been read from them.
 func (s OpenSource) CommitForDisplay(positions []source.Position) {
 	if s.connector == nil {
 		return

@@ -13,7 +13,7 @@ import (
 const (
 	// originalRecords is how many records are read again at a time. A failed record often has others close to it.
 	originalRecords = 512
-	// originalWithin bounds one try to read them.
+	// originalWithin is the timeout of one try to read those records.
 	originalWithin = 5 * time.Second
 )
 
@@ -26,8 +26,8 @@ type Address struct {
 	Offset    int64
 }
 
-// Originals reads records from their sources again, after a value that came from them has failed in another subtask. It keeps the records
-// that it has read last. The zero value is ready to use.
+// Originals reads a record from its source again, after a value derived from that record has failed in another subtask. It caches
+// the records that it read last. The zero value is ready to use.
 type Originals struct {
 	source string
 	split  source.Split

@@ -59,7 +59,7 @@ type Reader struct {
 	// ends are the positions after the last step, and notices are those that no step has reported yet.
 	ends    []source.Position
 	notices []*holdfastv1.Notice
-	// topics has the topic of each split that the connector has been given, and splits counts them for other goroutines.
+	// topics holds the topic of each split that the connector has been given. splits is their number, for other goroutines to read.
 	topics []string
 	splits atomic.Int32
 
@@ -141,7 +141,7 @@ func (r *Reader) dropRepeats(b *source.Batch) {
 	})
 }
 
-// backlogBytes is the size from which a batch shows that its reader has a backlog, even if it has few records.
+// backlogBytes is the batch size at which a reader is assumed to have a backlog, even if the batch has few records.
 const backlogBytes = 1 << 20
 
 // keepPace delays a batch of a backlog that is ahead of the source's other readers.

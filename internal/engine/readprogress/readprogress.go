@@ -1,4 +1,4 @@
-// Package readprogress tells from the description of a job how much of its files it has read.
+// Package readprogress computes from a job's description how much of its files the job has read.
 package readprogress
 
 import (

@@ -8,13 +8,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Header is the header of a copy whose value is a [Copy].
+// Header is the name of the Kafka header that marks a replayed copy. The header's value is an encoded [Copy].
 const Header = "__holdfast.replay.of"
 
-// noReading stands for the reading of a record that was read before the job's oldest one.
+// noReading is used as the id of the reading if a record was read before the job's oldest reading began.
 const noReading = "-"
 
-// Copy says which record a copy stands for.
+// Copy identifies the original of a replayed record.
 type Copy struct {
 	Topic     string
 	Partition uint32

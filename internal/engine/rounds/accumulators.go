@@ -13,16 +13,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// keyAccumulatorBytes is the most that the accumulators of a key may take. They are rewritten with each batch, so beyond this size it is
-// cheaper to store values.
+// keyAccumulatorBytes limits the total size of a key's accumulators. They are rewritten with each batch, so beyond this size it is
+// cheaper to store the values.
 const keyAccumulatorBytes = 1 << 20
 
-// windowAccumulators is the contents of sliding and count windows that have one accumulator each (docs/simple-mode.md, S21). Unlike a
-// remoteFold it never merges accumulators. Values wait while the operator's queue is worked off, and then one call adds each to all of
-// its windows.
+// windowAccumulators stores the contents of sliding and count windows as one accumulator per window (docs/simple-mode.md, S21).
+// Unlike a remoteFold, it never merges accumulators. New values wait until the operator's queue is empty. Then a single call to the
+// program adds each value to all of its windows.
 //
-// It extends the states of windows that store their values, and so takes over such windows. A key whose windows were opened without
-// accumulators, or whose values the program cannot add, stores its values until all its windows have closed.
+// It uses the same states as windows that store their values, plus one more, so it can take over such windows. A key keeps storing
+// its values until all its windows have closed if those windows were opened without accumulators, or if the program cannot add the
+// values.
 type windowAccumulators struct {
 	remoteContents
 	how    *Accumulators
@@ -35,11 +36,12 @@ type windowAccumulators struct {
 	waiting []newValue
 	keys    []openKey
 	byEntry map[workingcopy.Entry]int
-	// called has the waiting values of the current call, and made has the program's answer.
+	// called lists the waiting values that the current call sends, and made holds the program's answer.
 	called  []int
 	made    [][]byte
 	scratch []byte
-	// current has the accumulators of a key without waiting values. copied has those of the others, as they were read.
+	// current holds the accumulators of a key without waiting values. copied holds the accumulators of keys with waiting values, as
+	// they were read from state.
 	current storedAccumulators
 	copied  []byte
 }
@@ -50,9 +52,9 @@ type newValue struct {
 	key int
 	// number is its position among the values of its slice.
 	number uint64
-	// The first and the last of its windows begin at from and to.
+	// from and to are the starts of the first and the last window that contain the value.
 	from, to int64
-	// dropped is set once all its windows have given their results.
+	// dropped is set once all windows of the value have emitted their results.
 	dropped bool
 }
 
@@ -60,7 +62,8 @@ type newValue struct {
 type openKey struct {
 	entries []workingcopy.Entry
 	storedAccumulators
-	// first and last are its first and last waiting value that is not dropped. first is -1 if there is none.
+	// first and last are the indexes of the key's first and last waiting value, not counting dropped values. first is -1 if there
+	// is none.
 	first, last int
 	// dropped is the position before which its windows have been dropped.
 	dropped int64
@@ -91,7 +94,7 @@ func (w *windowAccumulators) Open(op *chain.Operator) (typ string, err error) {
 	return typ, w.open(op, w.how.Add, w)
 }
 
-// Accumulate counts a value in its slice, and lets it wait.
+// Accumulate counts a value in its slice, and adds it to the waiting values.
 func (w *windowAccumulators) Accumulate(dst, old []byte, r Row, place int64) ([]byte, error) {
 	if err := checkNumber(w.typ, r); err != nil {
 		return dst, err
@@ -129,7 +132,7 @@ func (w *windowAccumulators) inOneSlice(a, b int64) bool {
 	return slice.Start <= b && b < slice.End
 }
 
-// currentKey returns the index of the current key in keys, to which it adds a new key.
+// currentKey returns the index of the current key in keys. It adds the key if necessary.
 func (w *windowAccumulators) currentKey() (int, error) {
 	entries := w.stored.Op.Current
 	if i, found := w.byEntry[entries[w.index]]; found {
@@ -145,8 +148,8 @@ func (w *windowAccumulators) currentKey() (int, error) {
 	return len(w.keys) - 1, nil
 }
 
-// read reads the accumulators of the current key. If it has open windows but no accumulators, it stores its values. Unless
-// they are copied, they are valid only until the working copy changes.
+// read reads the accumulators of the current key. A key that has open windows but no accumulators is marked as storing its values.
+// Unless copied is set, the accumulators are valid only until the working copy changes.
 func (w *windowAccumulators) read(into *storedAccumulators, copied bool) error {
 	op := w.stored.Op
 	e, err := op.Entry(w.index)
@@ -180,7 +183,7 @@ func (w *windowAccumulators) write(s *storedAccumulators) {
 	e.Put(w.scratch)
 }
 
-// state returns the accumulators of the current key, and the key if it has waiting values.
+// state returns the accumulators of the current key, and its openKey if it has waiting values.
 func (w *windowAccumulators) state() (*storedAccumulators, *openKey, error) {
 	if i, found := w.byEntry[w.stored.Op.Current[w.index]]; found {
 		return &w.keys[i].storedAccumulators, &w.keys[i], nil
@@ -257,7 +260,7 @@ func (w *windowAccumulators) Drop(from, to int64) error {
 	stores := s.storesValues
 	s.windows = slices.Delete(s.windows, 0, n)
 	if k == nil {
-		s.storesValues = stores && len(s.windows) > 0 // without the state, it follows from the open windows
+		s.storesValues = stores && len(s.windows) > 0 // if nothing is stored, the open windows imply the flag
 		w.write(s)
 	} else {
 		w.dropWaiting(k, to)
@@ -287,7 +290,7 @@ func (w *windowAccumulators) Settle() error {
 	return w.Flush()
 }
 
-// Accumulators is never called: the dead letter of a result is made by rowValues.
+// Accumulators is never called, because rowValues builds the dead letter of a result.
 func (w *windowAccumulators) Accumulators([]byte) []any { return nil }
 
 func (w *windowAccumulators) forget() {
@@ -330,7 +333,7 @@ func (w *windowAccumulators) Flush() error {
 	return w.storeValues()
 }
 
-// beginCall makes a call for some keys from first on, and returns the key after them.
+// beginCall builds a call for a range of keys that starts at index first, and returns the end of that range.
 func (w *windowAccumulators) beginCall(first int) (end int) {
 	b := w.begin(true)
 	for end = first; end < len(w.keys) && len(b.States[0].Data)+len(b.Keys.Lengths)*window.NumberBytes < stateBytes; end++ {
@@ -357,7 +360,7 @@ func (w *windowAccumulators) beginCall(first int) (end int) {
 	return end
 }
 
-// openWindows gives a key an accumulator, at first nil, for each window of its waiting values.
+// openWindows adds an empty (nil) accumulator for each window that contains a waiting value of the key.
 func (w *windowAccumulators) openWindows(k *openKey) {
 	var previous *newValue
 	w.eachWaiting(k, func(v *newValue) {
@@ -373,7 +376,8 @@ func (w *windowAccumulators) openWindows(k *openKey) {
 	})
 }
 
-// storeValues stores the waiting values of the keys that do not use accumulators. The program gives them their real encoding first.
+// storeValues stores the waiting values of the keys that do not use accumulators. It first asks the program to convert the values
+// to their stored encoding.
 func (w *windowAccumulators) storeValues() error {
 	w.begin(false)
 	for i := range w.waiting {
@@ -412,7 +416,7 @@ func (w *windowAccumulators) addRow(i int) {
 	w.batch.Rows, w.batch.Times, w.called = append(w.batch.Rows, Row{Value: w.waiting[i].value}), append(w.batch.Times, 0), append(w.called, i)
 }
 
-// call makes the call, if it has rows.
+// call sends the prepared call to the program, unless it has no rows.
 func (w *windowAccumulators) call() error {
 	if len(w.called) == 0 {
 		return nil

@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// MaxCallBytes is the most that the rows and states of one call may have. A message has at most 64 MiB.
+// MaxCallBytes limits the total size of the rows and states in one call. The limit of a message is 64 MiB.
 const MaxCallBytes = 60 << 20
 
 // Step holds the settings that every operator of a plan has.
@@ -21,11 +21,11 @@ type Step struct {
 type Function struct {
 	States         []*holdfastv1.StateDescriptor
 	OperatorStates []*holdfastv1.OperatorStateDescriptor
-	// These are as in simple.proto.
+	// simple.proto documents these flags.
 	Snapshots, Time, Timers, AssignsTimestamps, Sink, ReadsOnDemand, FansOut bool
 	// Capacity is how many records the function processes concurrently, or 0.
 	Capacity int
-	// Open makes the instance of an attempt.
+	// Open creates the instance for an attempt.
 	Open func(Place) (Instance, error)
 }
 
@@ -38,7 +38,7 @@ type Place struct {
 	// Chain is a number that is unique to this attempt of this subtask within the graph.
 	Chain          uint64
 	OperatorStates [][]byte
-	// CustomParallelism is by output.
+	// CustomParallelism maps each output with a custom partitioner to the parallelism of its consumer.
 	CustomParallelism map[uint32]uint32
 	// Receivers are the uids of the operators that the chain sends records to, in other subtasks.
 	Receivers []string
@@ -50,7 +50,8 @@ type Place struct {
 // Instance is a function in one attempt. Its methods return a *chain.Failure if the program's code has failed. Any other error
 // ends the attempt.
 type Instance interface {
-	// Process calls the function with a batch, and passes its effects to to. Errors from to are returned unchanged.
+	// Process calls the function with a batch, and reports its effects to the parameter to. Errors from those methods are returned
+	// unchanged.
 	Process(b *Batch, to Effects) error
 	// Snapshot returns the content of each operator state.
 	Snapshot(checkpoint uint64) ([][]byte, error)
@@ -60,7 +61,7 @@ type Instance interface {
 // BatchKind says whether the rows of a batch are records or timers.
 type BatchKind uint8
 
-// The rows of timers have their names as values.
+// The kinds of batches. In a batch of timers, the value of each row is the timer's name.
 const (
 	Records BatchKind = iota
 	EventTimers
@@ -79,23 +80,24 @@ type Batch struct {
 	Keys       Column
 	KeyIndexes []uint32
 	States     []Column
-	// LeftOut are the lists and maps that States does not have, because they are large and the function reads on demand.
+	// LeftOut names the lists and maps that are omitted from States, because they are large and the function reads them on demand.
 	LeftOut []StateOfKey
-	// KeySpans is set in calls for Accumulators: a row belongs to that many keys, from its index on.
+	// KeySpans is set in calls for Accumulators. It says how many consecutive keys each row belongs to, starting at the row's key
+	// index.
 	KeySpans []uint32
 	// Round numbers the rounds of the attempt from 1. It is 0 for a sink.
 	Round uint64
 	// Watermark and ProcessingTime are set for a function with time.
 	Watermark, ProcessingTime int64
-	// MayPostpone lets the function leave out the records that are behind a timer which it sets in this call.
+	// MayPostpone allows the function to skip records that have to wait for a timer which it sets in this call.
 	MayPostpone bool
 }
 
 // Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps
 // are well formed.
 type Effects interface {
-	// Read returns an entry of a map that the batch has left out, or nil. If mapKey is nil or whole is set, it returns the whole list or
-	// map instead. It is called before all other methods.
+	// Read returns an entry of a map that was omitted from the batch, or nil. If mapKey is nil or whole is set, it returns the
+	// whole list or map instead. It is called before all other methods.
 	Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error)
 	// Set replaces the state of a key; nil clears it.
 	Set(state, key int, value []byte) error
@@ -104,7 +106,7 @@ type Effects interface {
 	// Put sets an entry of a map; a nil value removes it.
 	Put(state, key int, mapKey, value []byte) error
 	SetTimer(key int, processing bool, time int64, name []byte, set bool) error
-	// Postpone takes back a row that the function has left out. It is called after the call's timers have been set.
+	// Postpone returns a row that the function has skipped, so that it waits. It is called after the call's timers have been set.
 	Postpone(row int) error
 	// Emit emits a row with a timestamp. cause is the index of the batch's row that led to it.
 	Emit(output uint32, cause int, r Row, time int64) error
@@ -126,7 +128,7 @@ const (
 // Window says what a window operator stores and when it emits results.
 type Window struct {
 	Aggregate Aggregate
-	// Kind says what the program computes from the values or accumulators, where Aggregate is List.
+	// Kind names the program's computation over the values or accumulators, if Aggregate is List.
 	Kind string
 	// Type is the declared type of the values.
 	Type string
@@ -143,7 +145,7 @@ type Window struct {
 
 // Accumulators describes windows that keep one accumulator each, which is never merged with another.
 type Accumulators struct {
-	// Add is called as rule S21 of docs/simple-mode.md says.
+	// Add adds values to accumulators, as described in rule S21 of docs/simple-mode.md.
 	Add *Function
 	// Kind says what the accumulators compute, and Type how they are encoded.
 	Kind, Type string

@@ -12,10 +12,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// remoteFold is the contents of windows whose accumulators a function of the program makes (docs/simple-mode.md, S15). Values wait while
-// the queue of the operator is worked off, and then one call adds them to all slices and sessions that they belong to.
+// remoteFold stores the contents of windows whose accumulators are computed by a function of the program (docs/simple-mode.md,
+// S15). New values wait until the operator's queue is empty. Then a single call adds them to all slices and sessions that they
+// belong to.
 //
-// A part keeps a list of accumulators: one, or several where sessions have merged. Values are added to the last.
+// Each part (a slice or a session) stores a list of accumulators. The list has one element, or several if sessions have merged.
+// Values are added to the last element.
 type remoteFold struct {
 	remoteContents
 	fn *Function
@@ -29,13 +31,13 @@ type remoteFold struct {
 	made   [][]byte
 }
 
-// partName is a slice or a session of a key.
+// partName identifies a slice or a session of a key.
 type partName struct {
 	key   workingcopy.Entry
 	start int64
 }
 
-// fold is a part with the first and the last of the values that wait for it.
+// fold is a part, with the indexes of the first and the last value that wait to be added to it.
 type fold struct {
 	start       int64
 	first, last int
@@ -51,7 +53,7 @@ func (f *remoteFold) Accumulate(dst, old []byte, r Row, place int64) ([]byte, er
 	return append(dst, old...), nil
 }
 
-// SetAside lets the program try the value, so that one which cannot be added fails as a record.
+// SetAside has the program add a provisional value on trial, so that a value which cannot be added fails as a record.
 func (f *remoteFold) SetAside(r Row) ([]byte, error) {
 	f.waiting = append(f.waiting, waitingValue{entries: f.stored.Op.Current, value: r.Value, time: f.task.Timestamp(), cause: f.task.Record, trial: true})
 	return r.Value, nil
@@ -68,7 +70,8 @@ func (f *remoteFold) Merge(dst []byte, parts []window.Part) ([]byte, error) {
 	return dst, nil
 }
 
-// Result returns the list of the accumulators of a window. It reads them again: a late value has a result at once, and may still wait.
+// Result returns the list of a window's accumulators. It reads them from state again, because a late value triggers a result
+// immediately and may not have been added yet.
 func (f *remoteFold) Result(_ []window.Part, inputs []provisional.Input, from, to int64) (list []byte, _ error) {
 	if err := f.Settle(); err != nil {
 		return nil, err
@@ -107,7 +110,7 @@ func (f *remoteFold) withInputs(list []byte, inputs []provisional.Input) ([]byte
 
 func (f *remoteFold) Drop(int64, int64) error { return nil }
 
-// forget drops the values that wait.
+// forget discards the waiting values.
 func (f *remoteFold) forget() {
 	clear(f.waiting)
 	clear(f.byPart)
@@ -164,7 +167,7 @@ func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	held, _ := w.entries[f.stored.Index].Value()
 	for len(held) > 0 && !w.trial {
 		p, rest, err := f.stored.Format.Next(held)
-		if err != nil || p.Start > w.place || f.stored.Format.IsReplaced(p) { // they were read and written for this value
+		if err != nil || p.Start > w.place || f.stored.Format.IsReplaced(p) { // the parts were just read and written for this value
 			break
 		}
 		found, held = p, rest
@@ -172,7 +175,7 @@ func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	return found
 }
 
-// lastOf splits a list of accumulators before its last one, which is nil where there is none.
+// lastOf splits a list of accumulators into its last element and the elements before it. last is nil if the list is empty.
 func lastOf(list []byte) (before, last []byte) {
 	for rest := list; len(rest) > 0; {
 		e, after, err := statevalue.NextElement(rest, false)
@@ -184,12 +187,12 @@ func lastOf(list []byte) (before, last []byte) {
 	return before, last
 }
 
-// begin begins a call.
+// begin resets the batch for a new call.
 func (f *remoteFold) begin() {
 	f.batch.Rows, f.batch.Times, f.more, f.made = f.batch.Rows[:0], f.batch.Times[:0], f.more[:0], f.made[:0]
 }
 
-// addRow adds a part to the call, and returns its bytes.
+// addRow adds a part to the call, and returns its size in bytes.
 func (f *remoteFold) addRow(d fold) int {
 	list := statevalue.AppendElement(nil, f.waiting[d.first].value)
 	for i := d.first; i != d.last; {
@@ -206,7 +209,7 @@ func (f *remoteFold) put(list, acc []byte) {
 	f.more = append(f.more, More{Has: HasRight, Right: acc})
 }
 
-// call gives made an accumulator for each row.
+// call calls the program, and stores the accumulator that it returns for each row in made.
 func (f *remoteFold) call() error {
 	for i := range f.more {
 		f.batch.Rows[i].More = &f.more[i]
@@ -220,7 +223,7 @@ func (f *remoteFold) Emit(_ uint32, _ int, r Row, _ int64) error {
 	return nil
 }
 
-// keep makes an accumulator the last one of its part.
+// keep stores an accumulator as the last element of its part's list.
 func (f *remoteFold) keep(d fold, acc []byte) error {
 	if f.waiting[d.first].trial {
 		return nil

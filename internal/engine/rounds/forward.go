@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// ForwardingSource adds a source for a job that its program has submitted itself. Its rows go out unchanged on all edges that the
-// job has. If assigner is not nil, it gives the timestamps from which watermarks are computed.
+// ForwardingSource adds a source for a job that its program has submitted itself. The rows are sent unchanged on all outgoing
+// edges. If assigner is not nil, it gives the timestamps from which watermarks are computed.
 func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
 	n := g.graph.AddSource(uid, src)
 	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {
@@ -83,7 +83,7 @@ func (a *timestampCalls) assign(run *slot.Run) error {
 		for i, size := a.first, 0; i < run.Len() && size < queueBytes; i++ {
 			r, at := a.read(run, i), run.Origin(i)
 			positions[i] = More{Has: HasPosition, Topic: []byte(at.Split.GetTopic()), Partition: int32(at.Split.GetPartition()), Offset: at.Offset}
-			r.Value, r.More = bytes.Clone(r.Value), &positions[i] // the reader may use its buffer again
+			r.Value, r.More = bytes.Clone(r.Value), &positions[i] // the reader may reuse its buffer
 			b.Rows, b.Times, size = append(b.Rows, r), append(b.Times, run.SourceTimestamp(i)), size+rowBytes(&r)
 		}
 		if err := a.instance.Process(b, a); err != nil {

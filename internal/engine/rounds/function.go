@@ -19,7 +19,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// stateBytes of the states of its keys end a call: the rows from the next key on are for another one.
+// stateBytes is the total size of the keys' states at which a call is full. The rows from the next key on go into another call.
 const stateBytes = 4 << 20
 
 // remoteFunction is a function of a program in the simple mode, in one attempt.
@@ -37,23 +37,24 @@ type remoteFunction struct {
 	causes, firsts []int
 	labels         labels
 	keys           keyList
-	// stateSize is the bytes of the states of the batch.
+	// stateSize is the total size of the batch's states, in bytes.
 	stateSize int
-	// reads counts how often the program has read each state that the batch has left out.
+	// reads counts how often the program has read each state that was omitted from the batch.
 	reads map[StateOfKey]int
-	// places finds keys: it has their indexes, one too high.
+	// places is a hash table of the keys. Each slot holds a key's index plus one.
 	places []uint16
 	seed   maphash.Seed
-	// ceiling bounds the watermark of calls while records of their keys wait.
+	// ceiling is an upper limit on the watermark of a call while records of its keys are waiting.
 	ceiling int64
-	// released are the records that the causes of the round stand for, or nil. postponed is set once the program has left one out.
+	// released holds the formerly waiting records that this round processes, or nil. postponed is set once the program has
+	// postponed one of them.
 	released  []*chain.WaitingRecord
 	postponed bool
 	// releasedAtOnce is how many records of a key are released into the next call.
 	releasedAtOnce int
 }
 
-// input is rows for a function, each with the record or timer of the round that caused it, its time and its label.
+// input holds rows for a function. Each row has a time, a label, and the record or timer of the round that caused it.
 type input struct {
 	rows   []Row
 	causes []int
@@ -174,7 +175,7 @@ func (c *remoteFunction) snapshot(checkpoint uint64) (states []*holdfastv1.Opera
 	return states, nil
 }
 
-// argument returns the function that takes the rows of one argument.
+// argument returns the function that receives the rows of one input.
 func (c *remoteFunction) argument(b *chain.Builder, argument int, keyed bool) func(Row) error {
 	if c.fn.Sink {
 		return c.sink(b)
@@ -185,7 +186,7 @@ func (c *remoteFunction) argument(b *chain.Builder, argument int, keyed bool) fu
 	}).add
 }
 
-// callTimers gives the function timers that are due, each of another key.
+// callTimers passes due timers to the function. Each timer belongs to a different key.
 func (c *remoteFunction) callTimers(timers []workingcopy.Timer, domain slot.Domain) error {
 	return c.task.fire(c.op, timers, domain, func(from, to int) (int, error) {
 		in := input{rows: make([]Row, 0, to-from), causes: make([]int, 0, to-from), times: make([]int64, 0, to-from)}
@@ -201,7 +202,7 @@ func (c *remoteFunction) callTimers(timers []workingcopy.Timer, domain slot.Doma
 	})
 }
 
-// callAll gives rows to the function, mostly in one call.
+// callAll passes rows to the function, usually in a single call.
 func (c *remoteFunction) callAll(in input) error {
 	b := &c.batch
 	defer func() { c.op.Current, b.Rows = nil, nil }()
@@ -239,7 +240,7 @@ func (c *remoteFunction) callAll(in input) error {
 
 func (c *remoteFunction) call() error {
 	b := &c.batch
-	if size := rowBytes(&b.Rows[0]); size > MaxCallBytes-c.stateSize { // one that is so large is alone
+	if size := rowBytes(&b.Rows[0]); size > MaxCallBytes-c.stateSize { // a row this large is always alone in its call
 		c.enter(0)
 		return c.task.blame(errCallTooLarge)
 	}
@@ -248,7 +249,7 @@ func (c *remoteFunction) call() error {
 	}
 	b.Round, b.MayPostpone = c.task.rounds, c.mayPostpone()
 	err := c.instance.Process(b, c)
-	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // else it is of another function
+	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // otherwise the failure belongs to another function
 		c.enter(thrown.Row)
 		return c.task.blame(err)
 	}
@@ -258,8 +259,8 @@ func (c *remoteFunction) call() error {
 	return nil
 }
 
-// watermark returns the current one for the function. A function without timers that takes the results of a window is that window's function
-// to the program, so it has the watermark that fires the window.
+// watermark returns the watermark that the function sees. If a function without timers consumes the results of a window, the
+// program regards it as that window's function. It therefore sees the watermark that fires the window.
 func (c *remoteFunction) watermark() int64 {
 	if in := c.op.Node.Inputs; len(in) == 1 && !c.fn.Timers {
 		if window := c.task.windows[in[0].From]; window != nil {
@@ -283,7 +284,7 @@ func (c *remoteFunction) lookUpKeys() error {
 	return c.keys.lookUp(true)
 }
 
-// readStates adds the states of the batch's keys to it. Where these are large it leaves rows out at the end.
+// readStates adds the states of the batch's keys to the batch. If the states are large, it drops rows from the end of the batch.
 func (c *remoteFunction) readStates() error {
 	b := &c.batch
 	b.Keys.Lengths = b.Keys.Lengths[:0]
@@ -408,7 +409,8 @@ func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error
 	return c.task.blame(c.outputs[output](r))
 }
 
-// sink returns the function that takes the rows for a function with external effects. They are held back like the lines of Print.
+// sink returns the function that receives the rows for a function with external effects. The rows are held back, like the lines of
+// Print.
 func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
 	out := &slot.Output{W: c}
 	b.Task.Sinks = append(b.Task.Sinks, out)
@@ -462,7 +464,8 @@ func (c *remoteFunction) Write(held []byte) (int, error) {
 	return len(held), nil
 }
 
-// writeBatch calls a sink. Its rows are no longer part of a unit, so a failure is either retried, from the row that failed, or ends the attempt.
+// writeBatch calls a sink. The units of its rows have already ended, so a failure is either retried, from the row that failed, or
+// ends the attempt.
 func (c *remoteFunction) writeBatch() error {
 	c.here.Enter()
 	b, g := &c.batch, c.task.Guard

@@ -36,7 +36,7 @@ func New(g *chain.Graph) *Graph {
 // NewChain returns a number for Place.Chain that no other attempt has.
 func (g *Graph) NewChain() uint64 { return g.tasks.Add(1) }
 
-// Reader makes, for each attempt, the function that turns the i-th record of a run into a row.
+// Reader creates, for each attempt, the function that converts the i-th record of a run into a row.
 type Reader = func() func(run *slot.Run, i int) Row
 
 // settle applies a step's settings to the operator of a stream.
@@ -126,7 +126,7 @@ func (g *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], 
 	return streams
 }
 
-// assign lets the source before a function tell the time by the timestamps of its output.
+// assign makes the source upstream of a function derive its watermark from the timestamps of that function's output.
 func (g *Graph) assign(n *chain.Node) {
 	src := n.SourceBefore()
 	switch {
@@ -162,7 +162,7 @@ func (g *Graph) Sink(step Step, in *chain.Stream[Row], to sink.Sink, serialize f
 	g.settleNode(step, g.graph.Nodes[len(g.graph.Nodes)-1])
 }
 
-// portableRows has the values of rows as those of a type.
+// portableRows returns the portable codec for rows whose values have the given type.
 func portableRows(typ string) *chain.PortableCodec[Row] {
 	return &chain.PortableCodec[Row]{Name: typ, Codec: edgecodec.Codec[Row]{
 		Encode: func(dst []byte, r Row) ([]byte, error) { return append(dst, r.Value...), checkNumber(typ, r) },
@@ -180,7 +180,7 @@ func (g *Graph) Elsewhere(step Step, in chain.Input[Row], types *holdfastv1.Else
 	return g.settle(step, out)
 }
 
-// Attach gives a function to an operator of another program's job.
+// Attach provides the function for an operator of another program's job.
 func (g *Graph) Attach(to *chain.Attachment, uid string, fn *Function, types *holdfastv1.Elsewhere, keyType string) {
 	n := &chain.Node{UID: uid, Name: "Function: " + uid, Attached: true}
 	open := chain.OpenOnce(n, func(b *chain.Builder, _ bool) (func(Row) error, error) {

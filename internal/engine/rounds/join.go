@@ -47,7 +47,7 @@ type rowJoin struct {
 func (j *rowJoin) Definition() *holdfastv1.OperatorDefinition {
 	d := j.rowJoiner.Definition()
 	if j.join.Kind == TableJoinAsOf {
-		d.WrappedStates = []string{"rows of the simple mode"} // they are stored in base64, which programs in Go and Python do not read
+		d.WrappedStates = []string{"rows of the simple mode"} // rows are stored in base64, which Go and Python programs do not read
 	}
 	return d
 }

@@ -7,18 +7,19 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// keyList is keys of an operator, and their entries in its states.
+// keyList holds keys of an operator, with their entries in the operator's states.
 type keyList struct {
 	op        *chain.Operator
 	task      *task
 	placement *chain.Placement
 	keys      []byte
 	ends      []int
-	// groups are the key groups of a co-partitioned task, and causes the record or timer of the round with which each key came.
+	// groups holds the key group of each key in a co-partitioned task. causes holds the record or timer of the round that brought
+	// each key.
 	groups  []uint32
 	causes  []int
 	entries []workingcopy.Entry
-	// warmed keeps what warm reads from being left out.
+	// warmed keeps the compiler from optimizing away the reads in warm.
 	warmed uint32
 }
 
@@ -30,7 +31,7 @@ func (l *keyList) reset() {
 	l.keys, l.ends, l.groups, l.causes = l.keys[:0], l.ends[:0], l.groups[:0], l.causes[:0]
 }
 
-// add adds the key of the current value, which was appended to keys.
+// add registers the key of the current value, which the caller has appended to keys.
 func (l *keyList) add() error {
 	l.ends, l.causes = append(l.ends, len(l.keys)), append(l.causes, l.task.Record)
 	if l.op.Runtime.CoPartitioned() {
@@ -47,7 +48,7 @@ func (l *keyList) key(i int) []byte {
 	return l.keys[from:l.ends[i]:l.ends[i]]
 }
 
-// lookUp finds the entries of all keys, and fetches what is missing. See task.fetch for all.
+// lookUp finds the entries of all keys, and fetches the missing ones. See task.fetch for the parameter all.
 func (l *keyList) lookUp(all bool) error {
 	width := len(l.op.Tables)
 	l.entries = slices.Grow(l.entries[:0], width*len(l.ends))[:width*len(l.ends)]
@@ -65,8 +66,8 @@ func (l *keyList) lookUp(all bool) error {
 	return l.task.fetch(l.entries, all)
 }
 
-// warm is called for one key after the other. Their entries were found too long ago to be in the processor's cache, and after a call the
-// goroutine is often on another core.
+// warm loads entries into the CPU cache. Call it for each key in order. The entries were looked up too long ago to still be cached,
+// and after a call the goroutine often runs on another core.
 func (l *keyList) warm(i int) { l.warmed += chain.WarmAhead(l.entries, i, len(l.op.Tables)) }
 
 // use makes the i-th key the current one.

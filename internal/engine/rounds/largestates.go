@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	// sentBytes is the most of a list or map that a call has for a function that reads on demand.
+	// sentBytes is the largest list or map that is included in a call to a function that reads on demand.
 	sentBytes = 32 << 10
-	// tripBytes take about as long to send as a round trip for one entry.
+	// tripBytes is the amount of data that takes about as long to send as a round trip for one entry.
 	tripBytes = 128 << 10
 )
 
 // StateOfKey names a state of one of the keys of a batch, by their indexes.
 type StateOfKey struct{ State, Key int }
 
-// errLarger ends the reading of a list or map that has more bytes than were allowed.
+// errLarger aborts reading a list or map that exceeds the allowed size.
 var errLarger = errors.New("the list or map is larger than allowed")
 
-// addState adds a state of the current key to the batch, or notes that it is left out.
+// addState adds a state of the current key to the batch, or notes that the state is omitted.
 func (c *remoteFunction) addState(of StateOfKey) error {
 	s, column := &c.states[of.State], &c.batch.States[of.State]
 	if s.Value != nil {
@@ -50,10 +50,10 @@ func (c *remoteFunction) addState(of StateOfKey) error {
 	return err
 }
 
-// appendWhole appends the current key's list or map, unless it has more than most bytes.
+// appendWhole appends the current key's list or map to dst, unless its size in bytes exceeds the limit most.
 func (c *remoteFunction) appendWhole(dst []byte, index, most int) ([]byte, error) {
 	s, e := &c.states[index], c.op.Current[index]
-	if s.List != nil && !e.Divided() && c.fn.States[index].GetTtl() == nil { // the working copy has it in the form of a call
+	if s.List != nil && !e.Divided() && c.fn.States[index].GetTtl() == nil { // the working copy already has the encoding that a call needs
 		switch list, found := e.Value(); {
 		case !found:
 			return dst, nil
@@ -74,8 +74,8 @@ func (c *remoteFunction) appendWhole(dst []byte, index, most int) ([]byte, error
 	return dst, err
 }
 
-// Read implements Effects. It sends a whole map in place of an entry once the round trips of a call have cost about as much, so a
-// function that reads many entries is not much slower than one that gets the map with its call.
+// Read implements Effects. Once a call's round trips for single entries have cost about as much as sending the whole map, Read
+// sends the whole map. A function that reads many entries is thus not much slower than one that receives the map with its call.
 func (c *remoteFunction) Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error) {
 	s := &c.states[of.State]
 	c.keys.use(of.Key)
@@ -93,7 +93,7 @@ func (c *remoteFunction) Read(of StateOfKey, mapKey []byte) (value []byte, whole
 	return value, true, err
 }
 
-// fits reports whether the current key's map has at most so many bytes. It reads no more of the map than that.
+// fits reports whether the size of the current key's map is within the limit most, in bytes. It stops reading at that limit.
 func fits(s *state.Raw, most int) bool {
 	entries, err := s.Map.Entries()
 	if err != nil {
@@ -108,5 +108,5 @@ func fits(s *state.Raw, most int) bool {
 	return true
 }
 
-// lengthBytes precede each element of a list.
+// lengthBytes is the size of the length prefix of each list element.
 const lengthBytes = 4

@@ -18,7 +18,8 @@ func bitsOf[N number](n N) uint64 {
 	return uint64(n)
 }
 
-// aggregateNumbers adds windows with a built-in aggregate of numbers. As in SQL it skips nulls, and is null if there is nothing else.
+// aggregateNumbers adds windows with a built-in aggregate of numbers. As in SQL, the aggregate skips nulls, and is null if all
+// values are null.
 func aggregateNumbers[N number](w *window.Stream[string, Row], uid string, kind Aggregate, typ string, fromBits func(uint64) N) *chain.Stream[Row] {
 	value := func(r Row) N { return fromBits(binary.LittleEndian.Uint64(r.Value)) }
 	var fn aggregate.Function[Row, N, N]
@@ -50,7 +51,7 @@ func emitNumber[N number](key string, of window.Window, n N, out *chain.Collecto
 	return nil
 }
 
-// nullableNumber is a sum, a minimum or a maximum whose accumulator is null until it has had a number.
+// nullableNumber is a sum, a minimum or a maximum whose accumulator is null until the first number is added.
 type nullableNumber[N number] struct {
 	aggregate.Function[Row, N, N]
 	null N
@@ -78,7 +79,7 @@ func (f nullableNumber[N]) Merge(a, b N) N {
 	return f.Function.Merge(a, b)
 }
 
-// nullableMean is an average that is null until it has had a number.
+// nullableMean is an average that is null until the first number is added.
 type nullableMean struct {
 	aggregate.Function[Row, aggregate.Mean, float64]
 }

@@ -7,13 +7,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// A queue with so much is worked off at once, in the middle of a round. That bounds calls, and the memory of a round.
+// A queue that reaches one of these limits is drained immediately, in the middle of a round. This limits the size of calls and the
+// memory of a round.
 const (
 	queueRows  = 4096
 	queueBytes = 1 << 20
 )
 
-// queue has the values that wait for an operator of a task, each with the record or timer of the round that caused it, and its time.
+// queue holds the values that wait for an operator of a task. Each value has a time, and the record or timer of the round that
+// caused it.
 type queue struct {
 	task   *task
 	order  int
@@ -25,7 +27,7 @@ type queue struct {
 	bytes  int
 }
 
-// newQueue adds one to the task. work takes all that it has.
+// newQueue adds a queue to the task. work must process all values in the queue.
 func newQueue(op *chain.Operator, work func(q *queue) error) *queue {
 	q := &queue{task: taskOf(op), order: op.Node.Order}
 	q.work = func() error { return work(q) }
@@ -62,13 +64,13 @@ func (q *queue) drop() {
 	q.values, q.causes, q.times, q.labels, q.bytes = q.values[:0], q.causes[:0], q.times[:0], q.labels[:0], 0
 }
 
-// enter makes the i-th value the one in hand.
+// enter makes the i-th value the current value.
 func (q *queue) enter(i int) {
 	q.task.enter(q.causes[i], q.times[i])
 	q.task.OutputAt.Label = q.labels.at(i)
 }
 
-// labels has the labels that override those of some rows' records. It ends with the last one that is not nil.
+// labels holds, for each row, a label that overrides the label of the row's record, or nil. Trailing nils are omitted.
 type labels []*slot.Label
 
 func (l labels) at(i int) *slot.Label {
@@ -85,7 +87,7 @@ func (l labels) with(i int, label *slot.Label) labels {
 	return append(l, label)
 }
 
-// rowBytes is about what a row takes in a call.
+// rowBytes returns the approximate size of a row in a call.
 func rowBytes(r *Row) int {
 	n := len(r.Key) + len(r.Value)
 	if m := r.More; m != nil {
@@ -94,7 +96,8 @@ func rowBytes(r *Row) int {
 	return n
 }
 
-// roundBytes bounds what a round emits, since that may be held in memory until it ends. Each row counts for rowOverhead beside its bytes.
+// roundBytes limits the output of a round, which may be held in memory until the round ends. Each row counts as its size plus
+// rowOverhead.
 const roundBytes, rowOverhead = 512 << 20, 32
 
 var errRoundTooLarge = fmt.Errorf("a batch of records or timers emits more than %d bytes, which is the limit of the simple mode", roundBytes)

@@ -6,16 +6,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// batchedContents are the contents of windows whose values wait while the operator's queue is worked off.
+// batchedContents stores the contents of windows whose new values wait until the operator's queue is empty.
 type batchedContents interface {
-	// at tells them the operator's place in its task.
+	// at sets the operator's place in its task.
 	at(here chain.Place)
-	// Flush gives the waiting values to the program, and forget drops them.
+	// Flush passes the waiting values to the program, and forget discards them.
 	Flush() error
 	forget()
 }
 
-// remoteContents is what the contents of windows have in common if a function of the program makes their accumulators.
+// remoteContents is the common part of the window contents whose accumulators are computed by a function of the program.
 type remoteContents struct {
 	Effects  // such a function has no lists, maps or timers
 	instance Instance
@@ -25,16 +25,16 @@ type remoteContents struct {
 	batch    Batch
 }
 
-// waitingValue is in no accumulator yet.
+// waitingValue is a value that has not been added to an accumulator yet.
 type waitingValue struct {
-	// entries are those of its key.
+	// entries are the state entries of the value's key.
 	entries     []workingcopy.Entry
 	value       []byte
 	place, time int64
 	cause       int
-	// trial is set for a provisional value, which is only added to see that it can be.
+	// trial is set for a provisional value, which is added only to check that adding it succeeds.
 	trial bool
-	// next is the next one of its group, or 0.
+	// next is the index of the next value in the same group, or 0.
 	next int
 }
 
@@ -68,7 +68,7 @@ func (c *remoteContents) process(to Effects) error {
 	return c.instance.Process(&c.batch, to)
 }
 
-// blame notes that the operator has failed with a waiting value.
+// blame records that the operator has failed on a waiting value.
 func (c *remoteContents) blame(v *waitingValue, err error) error {
 	c.here.Enter()
 	c.task.enter(v.cause, v.time)

@@ -20,7 +20,8 @@ type Has uint8
 // The fields of More.
 const (
 	HasHeaders Has = 1 << iota
-	// HasPosition: Topic, Partition and Offset are where the record was read. HasTopic and HasPartition: where it is to go.
+	// HasPosition means that Topic, Partition and Offset say where the record was read. HasTopic and HasPartition mean that those
+	// fields say where to write it.
 	HasPosition
 	HasTopic
 	HasPartition
@@ -72,7 +73,7 @@ func (Rows) Serialize(dst []byte, r Row) ([]byte, error) {
 
 var errRow = errors.New("the bytes are not a valid record of the simple mode")
 
-// Deserialize reads what Serialize has written.
+// Deserialize decodes a row that Serialize has encoded.
 func (Rows) Deserialize(b []byte) (r Row, err error) {
 	d := cells{b: b}
 	r.Key, r.Value = d.cell(), d.cell()
@@ -92,7 +93,7 @@ func (Rows) Deserialize(b []byte) (r Row, err error) {
 	return r, nil
 }
 
-// appendCell writes a length, one too high so that 0 is left for null, and the bytes.
+// appendCell appends the cell's length plus one, or 0 for null, followed by its bytes.
 func appendCell(dst, cell []byte) []byte {
 	if cell == nil {
 		return append(dst, 0)
@@ -151,7 +152,7 @@ func (c *Column) AddBytes(cell []byte) {
 	c.Data, c.Lengths = append(c.Data, cell...), append(c.Lengths, int32(len(cell)))
 }
 
-// keptBytes is the most memory that a column keeps for its next use.
+// keptBytes is the largest buffer that a column keeps for reuse.
 const keptBytes = 8 << 20
 
 // Reset empties the column.

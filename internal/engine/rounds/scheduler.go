@@ -32,7 +32,7 @@ func taskOf(op *chain.Operator) *task { return op.Task.Scheduler.(*task) }
 // UnkeyedInput implements chain.Scheduler.
 func (t *task) UnkeyedInput(call any) any { return t.bounded(call.(func(Row) error)) }
 
-// bounded counts the bytes that a sink or an edge takes in a round, and fails when they exceed the limit.
+// bounded counts the bytes that a sink or an edge receives in a round, and fails when they exceed the limit.
 func (t *task) bounded(take func(Row) error) func(Row) error {
 	return func(r Row) error {
 		t.bytes += rowBytes(&r) + rowOverhead
@@ -118,7 +118,8 @@ func (t *task) fireBuiltIn(of *chain.Timing, timers []workingcopy.Timer, domain 
 // IsolatesUnits implements chain.Scheduler.
 func (t *task) IsolatesUnits() bool { return t.isolated }
 
-// PrepareUnit implements chain.Scheduler. Rows that already wait after the operator belong to the enclosing unit, so they go first.
+// PrepareUnit implements chain.Scheduler. Rows that are already queued downstream belong to the enclosing unit, so they are
+// processed first.
 func (t *task) PrepareUnit(op *chain.Operator, record int, code func() error) (chain.Try, error) {
 	return func() (*slot.RecordError, error) { return t.tryUnit(op.Node.Order, record, code) }, t.drainAfter(op.Node.Order)
 }

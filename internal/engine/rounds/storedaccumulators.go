@@ -11,10 +11,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// accumulatorsState begins the name of the state that has the accumulators of a key's windows.
+// accumulatorsState is the prefix of the name of the state that holds the accumulators of a key's windows.
 const accumulatorsState = "window-accumulators"
 
-// stateName names the state by what it holds. Accumulators of another kind or type are another state, which nodes do not drop unasked.
+// stateName returns a state name that includes the kind and type of the accumulators. Changing either creates a different state,
+// and nodes do not drop the old state without permission.
 func (a *Accumulators) stateName() string {
 	return accumulatorsState + "-" + a.Kind + "-" + strings.ReplaceAll(a.Type, ":", "-")
 }
@@ -69,8 +70,8 @@ func (s *storedAccumulators) find(start int64) (int, bool) {
 	return slices.BinarySearchFunc(s.windows, start, func(a windowAccumulator, start int64) int { return cmp.Compare(a.start, start) })
 }
 
-// accept takes the program's accumulator for each window. If one of them is nil, or they are too large, it takes none, and the key
-// stores its values from now on.
+// accept stores the accumulator that the program has returned for each window. If any of them is nil, or they are too large
+// together, it stores none, and the key switches to storing its values.
 func (s *storedAccumulators) accept(made [][]byte) {
 	size := 0
 	for _, value := range made {

@@ -9,40 +9,42 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// task is the task of a program in the simple mode, whose functions are a round trip away. Each of them, and each keyed operator,
-// has a queue before it. Some records, or some timers, are a round: they go into the first queues, and then one queue after the other is
-// worked off. Between two rounds all are empty, so a cut there is a cut between two records.
+// task is the task of a program in the simple mode, whose functions are a network round trip away. Each function and each keyed
+// operator has an input queue. A round puts a group of records or timers into the first queues, and then drains the queues in
+// order. All queues are empty between two rounds, so a cut there is a cut between two records.
 type task struct {
 	*chain.Task
 	// number is Place.Chain.
 	number uint64
-	// take gives the i-th record of the run to the first operator.
+	// take passes the i-th record of the run to the first operator.
 	take   func(i int) error
 	queues []*queue
-	// sinks are those of the program, which with checkpoints get their rows at the end of each round.
+	// sinks are the sinks that run in the program. In a job with checkpoints, they receive their rows at the end of each round.
 	sinks []*slot.Output
-	// timers are those of the round, nil where it is one of records.
+	// timers holds the timers of the round. It is nil in a round of records.
 	timers []workingcopy.Timer
-	// failed is what has ended the round where that is a record or a timer, and broken where it is none.
+	// failed is the failure of a record or timer that has ended the round. broken is an error that has ended the round and is not
+	// the fault of any record or timer.
 	failed *rowFailure
 	broken error
-	// span is how many the next round may have, where the job lets records fail. alone: always one, for there is state that cannot be taken back.
+	// span is the maximum number of records or timers in the next round, if the job tolerates failed records. alone is set if every
+	// round must have just one, because some state cannot be undone.
 	span  int
 	alone bool
-	// hasUnits: the chain has a window or a join. isolated: the round has one record or timer, and each of its results and pairs is followed
-	// to the end of the chain before the next one begins, so that it can fail alone.
+	// hasUnits is set if the chain has a window or a join. isolated is set if the round has a single record or timer. Each of its
+	// results and pairs then runs to the end of the chain before the next begins, so that it can fail separately.
 	hasUnits, isolated bool
-	// windows has the time of each window of the chain.
+	// windows holds the Timing of each window operator in the chain.
 	windows map[*chain.Node]*chain.Timing
-	// batched has the contents of each window whose accumulators the program makes.
+	// batched has the contents of each window whose accumulators the program computes.
 	batched map[*chain.Operator]batchedContents
-	// rounds counts the rounds, including those that were taken back.
+	// rounds counts the rounds, including those that were undone.
 	rounds uint64
-	// bytes are about what the round has put out.
+	// bytes is the approximate size of the round's output.
 	bytes int
 }
 
-// rowFailure is the failure of an operator with one of the records or timers of a round.
+// rowFailure is the failure of an operator on one record or timer of a round.
 type rowFailure struct {
 	index    int
 	operator string
@@ -73,7 +75,7 @@ func (t *task) Process(n int) (next int, err error) {
 	return t.Counts.Ended, err
 }
 
-// takeRecords begins records, at least one, and returns which is next.
+// takeRecords feeds records, starting at n, into the first queues. It takes at least one, and returns the index of the next record.
 func (t *task) takeRecords(n, to int) (int, error) {
 	withdrawals := t.Run.HasWithdrawals()
 	for more := true; more; more = n < to && t.Runtime.MayGoOn() {
@@ -88,7 +90,7 @@ func (t *task) takeRecords(n, to int) (int, error) {
 	return n, nil
 }
 
-// fire runs timers of an operator that are due, each of another key. begin runs some of them.
+// fire runs due timers of an operator, each of which belongs to a different key. begin starts a range of them.
 func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.Domain, begin func(from, to int) (int, error)) error {
 	name := func(i int, e *slot.RecordError) *slot.RecordError {
 		return chain.FiringOf(timers[i], domain).Name(op, e)
@@ -96,7 +98,8 @@ func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.
 	return t.fireAs(timers, name, begin)
 }
 
-// fireAs is like fire for timers that may stand for something else. nameUnit says what the i-th one is, if it fails.
+// fireAs is like fire, for timers that may represent something else, such as released records. nameUnit describes the i-th timer if
+// it fails.
 func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.RecordError) *slot.RecordError, begin func(from, to int) (int, error)) (err error) {
 	t.timers = timers
 	defer func() { t.timers, t.Firing = nil, nil }()
@@ -108,8 +111,9 @@ func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.R
 	return err
 }
 
-// round ends some records or timers from n on, at least one, and returns which is next. Where the job lets them fail, a round in which
-// one does is taken back, and done again up to that one. known has the failures whose turn has not come.
+// round processes one or more records or timers, starting at n, and returns the index of the next one. If the job tolerates
+// failures and one of them fails, the round is undone and repeated up to the failed one. known holds the failures that were found
+// but have not been reached yet.
 func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) (int, error) {
 	g := t.Guard
 	if g == nil {
@@ -147,8 +151,9 @@ func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(fro
 	return n + 1, t.commit()
 }
 
-// isolate runs one record or timer as a unit. suspected is how it has failed in a longer round, if it has. That stands only if the program
-// has named this very row: a limit is blamed on the last row of its key, and a result or pair on the record or timer that caused it.
+// isolate runs one record or timer as a unit. suspected is its failure in a longer round, if any. That failure is accepted only if
+// the program named exactly this row. Other failures may be misattributed: an exceeded limit is blamed on the last row of its key,
+// and a failed result or pair on the record or timer that caused it.
 func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) error {
 	g := t.Guard
 	g.Begin()
@@ -173,7 +178,7 @@ func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to i
 	return err
 }
 
-// outcome tells the failure of a row from an error that ends the attempt.
+// outcome classifies err as either the failure of a row or an error that ends the attempt.
 func (t *task) outcome(err error, name func(*rowFailure) *slot.RecordError) (*slot.RecordError, error) {
 	switch {
 	case err == nil:
@@ -188,7 +193,8 @@ func (t *task) outcome(err error, name func(*rowFailure) *slot.RecordError) (*sl
 	return name(t.failed), nil
 }
 
-// tryUnit runs one result or pair of an operator through the rest of the chain. record is as in guard.call.
+// tryUnit runs one result or pair of an operator through the rest of the chain. record has the same meaning as the index in
+// Guard.call.
 func (t *task) tryUnit(order, record int, code func() error) (*slot.RecordError, error) {
 	err := t.blame(code())
 	if err == nil {
@@ -204,7 +210,7 @@ func (t *task) tryUnit(order, record int, code func() error) (*slot.RecordError,
 	return failed, err
 }
 
-// drainAfter works off the queues of the operators that come after one, and keeps the current value.
+// drainAfter drains the queues downstream of the operator with the given order. It preserves the current value.
 func (t *task) drainAfter(order int) error {
 	for _, q := range t.queues {
 		if q.order > order {
@@ -216,7 +222,7 @@ func (t *task) drainAfter(order int) error {
 	return nil
 }
 
-// drainAside works off a queue in the middle of a value.
+// drainAside drains a queue while another value is being processed.
 func (t *task) drainAside(q *queue) error {
 	record, at, firing, operator := t.Record, t.OutputAt, t.Firing, t.At
 	if err := q.drain(); err != nil {
@@ -226,7 +232,7 @@ func (t *task) drainAside(q *queue) error {
 	return nil
 }
 
-// guardedEnd returns where a round ends that may be taken back.
+// guardedEnd returns the end index for a round that may have to be undone.
 func (t *task) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
 	end = min(end, n+t.span)
 	for i := n; i < end && len(known) > 0; i++ {
@@ -237,7 +243,7 @@ func (t *task) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
 	return end
 }
 
-// work begins some records or timers, and works off all queues.
+// work starts a range of records or timers, and drains all queues.
 func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, error) {
 	t.failed, t.broken, t.bytes, t.rounds = nil, nil, 0, t.rounds+1
 	next, err := begin(from, to)
@@ -254,14 +260,14 @@ func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, e
 	return next, cmp.Or(t.broken, err)
 }
 
-// commit ends a round that went well.
+// commit ends a successful round.
 func (t *task) commit() error {
 	if t.Guard != nil {
 		if err := t.Runtime.Commit(); err != nil {
 			return err
 		}
 	}
-	for _, o := range t.sinks { // here their time counts for the length of rounds
+	for _, o := range t.sinks { // writing here makes the sinks' time count towards the length of a round
 		if len(o.Buf) == 0 {
 			continue
 		}
@@ -273,7 +279,7 @@ func (t *task) commit() error {
 	return nil
 }
 
-// enter makes what a record or timer of the round has caused the current value.
+// enter makes a value current. index identifies the record or timer of the round that caused the value.
 func (t *task) enter(index int, time int64) {
 	t.Record, t.OutputAt = index, chain.OutputTime{Ms: time, Set: true}
 	if t.timers != nil {
@@ -281,7 +287,8 @@ func (t *task) enter(index int, time int64) {
 	}
 }
 
-// blame notes that the operator whose code ran last has failed with the current value, unless it only passes on what has ended the round.
+// blame records that the operator whose code ran last has failed on the current value. It records nothing if err is merely the
+// propagated error that has already ended the round.
 func (t *task) blame(err error) error {
 	if err != nil && t.failed == nil && t.broken == nil {
 		t.failed = &rowFailure{t.Record, t.RunningOperator(), err}
@@ -289,7 +296,7 @@ func (t *task) blame(err error) error {
 	return err
 }
 
-// breaks notes an error that is the fault of no record.
+// breaks records an error that is not the fault of any record.
 func (t *task) breaks(err error) error {
 	if t.failed == nil && t.broken == nil {
 		t.broken = err
@@ -297,7 +304,7 @@ func (t *task) breaks(err error) error {
 	return err
 }
 
-// of names the failure, as one of the i-th current record.
+// of returns the failure as a RecordError of the i-th record of the current run.
 func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	stack := ""
 	if thrown, ok := errors.AsType[*chain.Failure](f.err); ok {
@@ -306,7 +313,8 @@ func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	return rt.RecordError(i, f.operator, f.err, stack)
 }
 
-// fetch waits for the entries that are being loaded, and with all for those too that could be changed without being known.
+// fetch waits for the entries that are being loaded. If all is set, it also fetches the entries that could be changed without
+// reading their values.
 func (t *task) fetch(entries []workingcopy.Entry, all bool) error {
 	missing := false
 	for _, e := range entries {

@@ -9,20 +9,22 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// mostReleased is the most records of one key that are released into one call.
+// mostReleased is the maximum number of records of one key that are released into one call.
 const mostReleased = 1024
 
-// released are records of one argument whose turn has come. They are the causes of a round, like timers.
+// released holds formerly waiting records of one input that no timer blocks any more. Like timers, they can be the causes of a
+// round.
 type released struct {
 	records []*chain.WaitingRecord
 	rows    []Row
-	// places have the time, the key and the key group of each.
+	// places holds the time, the key and the key group of each record.
 	places []workingcopy.Timer
 }
 
-// dueTimers are the timers of one FireSome, by the calls that they need.
+// dueTimers holds the timers of one FireSome, grouped by the call that they need.
 type dueTimers struct {
-	// plain timers have no records behind them. The others see a watermark below earliest, the time of the first such record.
+	// plain holds the timers for which no records wait. The timers in beforeRecords see a watermark below earliest, which is the
+	// time of the first waiting record.
 	plain, beforeRecords []workingcopy.Timer
 	earliest             int64
 	released             [2]released
@@ -31,7 +33,7 @@ type dueTimers struct {
 // fire is slot.Timed.FireSome.
 func (c *remoteFunction) fire(timers []workingcopy.Timer, domain slot.Domain) error {
 	if c.op.Waiting == nil || len(timers) == 0 {
-		isRelease := func(timer workingcopy.Timer) bool { return chain.IsRelease(timer, domain) } // of a state that has been dropped
+		isRelease := func(timer workingcopy.Timer) bool { return chain.IsRelease(timer, domain) } // a timer that is left over from a dropped state
 		return c.callTimers(slices.DeleteFunc(timers, isRelease), domain)
 	}
 	due, err := c.sortTimers(timers, domain)
@@ -59,7 +61,7 @@ func (c *remoteFunction) fire(timers []workingcopy.Timer, domain slot.Domain) er
 	return nil
 }
 
-// sortTimers notes that timers fire, and takes the records that they release. That is not undone if the function fails.
+// sortTimers notes that timers fire, and takes the records that they release. These changes are not undone if the function fails.
 func (c *remoteFunction) sortTimers(timers []workingcopy.Timer, domain slot.Domain) (*dueTimers, error) {
 	defer func() { c.op.Current, c.task.Firing = nil, nil }()
 	entries, err := c.op.Time.LookUpAll(timers)
@@ -92,7 +94,7 @@ func (c *remoteFunction) sortTimers(timers []workingcopy.Timer, domain slot.Doma
 	return due, nil
 }
 
-// takeReleased takes the records of the current key whose turn has come, as long as they are for the same argument.
+// takeReleased takes the current key's records that no timer blocks any more. It stops at the first record for a different input.
 func (c *remoteFunction) takeReleased(timer workingcopy.Timer, due *dueTimers) error {
 	argument := chain.AnyArgument
 	for range c.releasedAtOnce {
@@ -118,7 +120,7 @@ func (c *remoteFunction) takeReleased(timer workingcopy.Timer, due *dueTimers) e
 	return c.op.Waiting.Wake()
 }
 
-// release gives the function records that have waited.
+// release passes records that have waited to the function.
 func (c *remoteFunction) release(argument int, r *released) error {
 	if len(r.rows) == 0 {
 		return nil
@@ -143,7 +145,7 @@ func (c *remoteFunction) release(argument int, r *released) error {
 		c.batch.Kind, c.batch.Argument, c.batch.Keyed = Records, argument, true
 		return from + len(in.rows), c.callAll(in)
 	})
-	// What the program postpones has been read and sent in vain.
+	// Reading and sending the records that the program postponed was wasted work.
 	if c.postponed {
 		c.releasedAtOnce = max(c.releasedAtOnce/2, 1)
 	} else {

@@ -53,7 +53,7 @@ func appendRows(dst []byte, rows []Row) []byte {
 	return dst
 }
 
-// rowWindows adds windows whose results are rows, with a value that encode makes.
+// rowWindows adds windows whose results are rows, whose values are produced by encode.
 func rowWindows[V any](w *window.Stream[string, Row], uid, kind, typ string, kept func() window.Contents[Row, V], encode func([]byte, V) []byte) *chain.Stream[Row] {
 	return window.Add(w, uid, kind, false, func() (window.Contents[Row, V], window.Finisher[string, V, Row], any) {
 		return typedRows[V]{Contents: kept(), typ: typ}, windowRow(encode), nil
@@ -79,7 +79,7 @@ func emitContent(key string, of window.Window, c windowContent, out *chain.Colle
 // keyRoom returns the bytes of a key, with room for a number after them.
 func keyRoom(key string) []byte { return append(make([]byte, 0, len(key)+window.NumberBytes), key...) }
 
-// resultRow makes the row of a result. both has the key, followed by the value.
+// resultRow builds the row of a result. both holds the key, followed by the value.
 func resultRow(key string, of window.Window, both []byte, out *chain.Collector[Row]) Row {
 	more := &More{Has: HasWindow, Start: of.Start, End: of.End}
 	if r := window.RevisionOf(out); r != nil {
@@ -95,7 +95,7 @@ func resultRow(key string, of window.Window, both []byte, out *chain.Collector[R
 type typedRows[V any] struct {
 	window.Contents[Row, V]
 	typ string
-	// nullable is set if the contents skip a null.
+	// nullable is set if null values are skipped.
 	nullable bool
 }
 
@@ -125,7 +125,7 @@ func (t typedRows[V]) check(r Row) error {
 	return checkNumber(t.typ, r)
 }
 
-// checkNumber refuses a value that is to be a number and is none.
+// checkNumber returns an error if the type is numeric and the row's value is not a valid number.
 func checkNumber(typ string, r Row) error {
 	if len(r.Value) != window.NumberBytes && (typ == "int64" || typ == "float64") {
 		return fmt.Errorf("a value of type %s must have %d bytes, got %d", typ, window.NumberBytes, len(r.Value))

@@ -10,7 +10,7 @@ import (
 // rowValues knows the types of the rows that a window or a join keeps. It implements chain.OpaqueValues.
 type rowValues struct {
 	op *chain.Operator
-	// types are by the name of the state.
+	// types maps the name of each state to the type of its values.
 	types map[string]string
 }
 

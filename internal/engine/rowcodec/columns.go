@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// field is a field of a struct as JSON has it.
+// field describes a struct field as encoding/json sees it.
 type field struct {
 	reflect.StructField
 	name string
@@ -36,7 +36,7 @@ func fieldsOf(t reflect.Type) []field {
 	return fields
 }
 
-// allFieldsOf includes the fields of embedded structs whose name a tag of an outer field has taken.
+// allFieldsOf is like fieldsOf, but also includes the fields of embedded structs that are shadowed by the tag of an outer field.
 func allFieldsOf(t reflect.Type) (fields []field) {
 	flattened := [][]int{nil}
 	for _, f := range reflect.VisibleFields(t) {
@@ -60,10 +60,11 @@ func allFieldsOf(t reflect.Type) (fields []field) {
 // Columns returns the columns of a struct, or of a pointer to one, in the notation of Flink SQL. It returns "" for other types.
 func Columns(t reflect.Type) string { return notation{duration: "BIGINT"}.of(t) }
 
-// RowType is Columns for the row_type of a source. A time.Duration is no number there, because a file may count in another unit.
+// RowType is like Columns, for the row_type of a source. There, a time.Duration is not declared as a number, because a file may use
+// a different unit.
 func RowType(t reflect.Type) string { return notation{duration: "JSON"}.of(t) }
 
-// notation has the type of the column for a time.Duration.
+// notation holds the column type to use for a time.Duration.
 type notation struct{ duration string }
 
 func (n notation) of(t reflect.Type) string {
@@ -76,7 +77,7 @@ func (n notation) of(t reflect.Type) string {
 	return n.columns(t, nil)
 }
 
-// columns is Columns for a struct inside the given types.
+// columns is like Columns, for a struct that is nested in the types listed in within.
 func (n notation) columns(t reflect.Type, within []reflect.Type) string {
 	var all []string
 	for _, f := range fieldsOf(t) {

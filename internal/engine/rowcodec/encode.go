@@ -30,13 +30,14 @@ func Append[T any](dst []byte, v T) ([]byte, error) {
 	return out, nil
 }
 
-// floatNames has the text of a row for each float that encoding/json refuses.
+// floatNames holds the row encoding of each float that encoding/json rejects.
 var floatNames = map[string]string{"NaN": `"NaN"`, "+Inf": `"Infinity"`, "-Inf": `"-Infinity"`}
 
-// maxDepth ends the descent into a value that contains itself.
+// maxDepth stops the recursion into a cyclic value.
 const maxDepth = 200
 
-// encode leaves a value to encoding/json, unless the value has a special part or a float without JSON.
+// encode appends a value. It delegates to encoding/json, unless the value contains a special type or a float that JSON cannot
+// represent.
 func encode(dst []byte, v reflect.Value, depth int) ([]byte, error) {
 	if isBig(v.Type()) {
 		number := reflect.New(v.Type())
@@ -117,7 +118,7 @@ func encodeStruct(dst []byte, v reflect.Value, depth int) ([]byte, error) {
 	dst = append(dst, '{')
 	for _, f := range fieldsOf(v.Type()) {
 		member, err := v.FieldByIndexErr(f.Index)
-		if err != nil || f.omits(member) { // the error is that of a nil pointer to an embedded struct
+		if err != nil || f.omits(member) { // err means a nil pointer to an embedded struct
 			continue
 		}
 		dst = appendLabel(dst, f.name)

@@ -13,8 +13,8 @@ import (
 	"unsafe"
 )
 
-// flatStruct decodes the rows that a node makes for the columns of a plain struct: all fields in their order, without spaces, escapes or
-// nulls. It needs no look-up of names, and one allocation for all strings. Any other row is left to the general decoder.
+// flatStruct decodes the rows that a node makes for the columns of a plain struct: all fields in their order, without spaces,
+// escapes or nulls. It looks up no names, and allocates once for all strings. Any other row is left to the general decoder.
 type flatStruct []flatField
 
 type flatField struct {
@@ -154,7 +154,7 @@ func plainString(b []byte) int {
 	return i + 1
 }
 
-// plainNumber takes a number with or without quotes, and also returns its text.
+// plainNumber reads a number with or without quotes, and also returns its text.
 func plainNumber(b []byte) ([]byte, int) {
 	if b[0] != '"' || len(b) == 1 {
 		_, n := plainFloat(b)
@@ -190,7 +190,8 @@ func plainInt(b []byte) (v int64, n int) {
 	return sign * v, n
 }
 
-// plainFloat takes up to 15 digits. They and their power of ten are exact as floats, so the quotient is correctly rounded.
+// plainFloat reads a number of up to 15 digits. Both the digits and their power of ten are exact as floats, so the quotient is
+// correctly rounded.
 func plainFloat(b []byte) (float64, int) {
 	whole, n := plainInt(b)
 	digits, scale := max(whole, -whole), 1.0
@@ -208,7 +209,7 @@ func plainFloat(b []byte) (float64, int) {
 	return float64(digits) / scale, n
 }
 
-// plainInstant takes a time in UTC, as nodes write it.
+// plainInstant reads a time in UTC, in the format that nodes write.
 func plainInstant(b []byte) (time.Time, int) {
 	n := len(`"2006-01-02T15:04:05`)
 	if len(b) <= n || b[0] != '"' || b[5] != '-' || b[8] != '-' || b[11] != 'T' || b[14] != ':' || b[17] != ':' {

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	// wholeOrFloat has a short exponent, so that its digits take little memory.
+	// wholeOrFloat accepts only short exponents, so that the expanded digits take little memory.
 	wholeOrFloat = regexp.MustCompile(`^-?\d+(\.\d+)?([eE][-+]?\d\d?)?$`)
 	isoDuration  = regexp.MustCompile(`^(-?)P(?:(\d+)D)?(?:T((?:[\d.]+[HMS])+))?$`)
 )
@@ -24,7 +24,7 @@ func decodeInteger(raw []byte, v reflect.Value) bool {
 	}
 	if m := isoDuration.FindStringSubmatch(text); m != nil && v.Type() == reflect.TypeFor[time.Duration]() {
 		days := "0" + m[2] + "h"
-		d, err := time.ParseDuration(m[1] + strings.Repeat(days, 24) + strings.ToLower(m[3])) // it adds the parts, and checks the sum
+		d, err := time.ParseDuration(m[1] + strings.Repeat(days, 24) + strings.ToLower(m[3])) // ParseDuration adds the parts, and checks the sum
 		v.SetInt(int64(d))
 		return err == nil && m[2]+m[3] != ""
 	}

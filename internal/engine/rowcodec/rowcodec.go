@@ -1,7 +1,7 @@
 // Package rowcodec maps the rows of connectors to Go values. A row is JSON in which decimals, NaN and the infinities are text.
 //
-// Package jsoncodec does the work, except for flat structs. Only a value that it refuses, or whose form in a row is not its JSON, is
-// taken apart here.
+// Package jsoncodec does most of the work, except for flat structs. This package walks a value itself only if jsoncodec rejects the
+// value, or if its row encoding differs from its JSON.
 package rowcodec
 
 import (
@@ -76,7 +76,8 @@ func decode(raw []byte, v reflect.Value) error {
 	return err
 }
 
-// decodeSQLNull also takes the two fields as an object, which release 0.2.0 wrote. asJSON is the error of reading them so.
+// decodeSQLNull decodes a sql.Null or a similar type. It also accepts the two fields as an object, which release 0.2.0 wrote.
+// asJSON is the error from decoding raw as such an object.
 func decodeSQLNull(raw []byte, v reflect.Value, asJSON error) error {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(raw, &members) == nil && len(members) == 2 && members["Valid"] != nil && members[v.Type().Field(0).Name] != nil {
@@ -129,7 +130,7 @@ func decodeStruct(members map[string]json.RawMessage, v reflect.Value) error {
 		if fields[i].quoted && json.Unmarshal(raw, &text) == nil && json.Valid([]byte(text)) {
 			raw = []byte(text)
 		}
-		to, err := v.FieldByIndexErr(fields[i].Index) // the first try has made embedded pointers
+		to, err := v.FieldByIndexErr(fields[i].Index) // the first try has allocated the embedded pointers
 		if err == nil {
 			err = decode(raw, to)
 		}

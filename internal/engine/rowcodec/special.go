@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// appendMarked appends bytes in base64, with the escape by which a sink tells them from text (docs/simple-mode.md, S25).
+// appendMarked appends bytes in base64, with the escape that lets a sink distinguish them from text (docs/simple-mode.md, S25).
 func appendMarked(dst, b []byte) []byte {
 	const hexDigits = "0123456789abcdef"
 	if b == nil {
@@ -28,7 +28,7 @@ func isBytes(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !encodesItself(t) && !encodesItself(t.Elem())
 }
 
-// isSQLNull reports whether a type is sql.Null or one of its kin, whose two fields are the value and Valid.
+// isSQLNull reports whether a type is sql.Null or a similar type, whose two fields are the value and Valid.
 func isSQLNull(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null")
 }
@@ -38,7 +38,7 @@ func isBig(t reflect.Type) bool { return t.Kind() == reflect.Struct && t.PkgPath
 
 // contents says what the values of a type can contain.
 type contents struct {
-	// special is set for the types whose form in a row is not their JSON, and for interfaces, which may hold such a type.
+	// special is set for the types whose row encoding differs from their JSON, and for interfaces, which may hold such a type.
 	special bool
 	sqlNull bool
 }
@@ -75,7 +75,7 @@ func (c *contents) add(t reflect.Type, seen map[reflect.Type]bool) {
 	}
 }
 
-// holdsSpecial reports whether a value has a part whose form in a row is not its JSON.
+// holdsSpecial reports whether a value has a part whose row encoding differs from its JSON.
 func holdsSpecial(v reflect.Value, depth int) bool {
 	if !v.IsValid() || depth > maxDepth || !contentsOf(v.Type()).special {
 		return false

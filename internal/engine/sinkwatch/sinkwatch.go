@@ -1,5 +1,5 @@
-// Package sinkwatch tells from the descriptions of a bounded job whether its output is still to be waited for, and whether a sink has
-// stopped (docs/simple-mode.md, S28).
+// Package sinkwatch decides from the descriptions of a bounded job whether the program should keep waiting for the job's output,
+// and whether a sink has stopped (docs/simple-mode.md, S28).
 package sinkwatch
 
 import (
@@ -11,25 +11,26 @@ import (
 )
 
 const (
-	// stoppedAfter is how long the problem of a sink must have lasted. It may have been mended just before the program started.
+	// stoppedAfter is how long a sink's problem must last before the sink counts as stopped. The problem may have been fixed just
+	// before the program started.
 	stoppedAfter = 5 * time.Second
-	// kafkaPatience is how long output for Kafka may make no progress before it is left to the nodes.
+	// kafkaPatience is how long output for Kafka may make no progress before the program stops waiting for it.
 	kafkaPatience = 10 * time.Second
 )
 
 // Watch follows one job. The zero value is ready for use by one goroutine.
 type Watch struct {
-	// problemSince is zero unless a sink needs a person.
+	// problemSince is when a sink began to need a person's intervention, or zero.
 	problemSince time.Time
-	// units is the number of units that wait for Kafka, and has been so since unitsSince.
+	// units is the number of output units that wait to be published to Kafka. It has not changed since unitsSince.
 	units      uint32
 	unitsSince time.Time
 }
 
-// IsKafka reports whether a connector is that of Kafka, whose output a program does not wait for without limit.
+// IsKafka reports whether connector names the Kafka connector. A program waits only a limited time for Kafka output.
 func IsKafka(connector string) bool { return connector == "" || connector == "kafka" }
 
-// Stopped returns a sink that has needed a person for some seconds, or nil.
+// Stopped returns a sink that has needed a person's intervention for several seconds, or nil.
 func (w *Watch) Stopped(job *holdfastv1.JobDescription, now time.Time) *holdfastv1.SinkDescription {
 	i := slices.IndexFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {
 		lacksTopic := finished(job) && s.GetUnits() > 0 && s.GetProblem().GetMetadata()["missing_topic"] != ""
@@ -65,7 +66,7 @@ func finished(job *holdfastv1.JobDescription) bool {
 	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED
 }
 
-// Reason says why the run of a job ends at a sink that has stopped.
+// Reason returns the message that explains why the program exits because of a stopped sink.
 func Reason(s *holdfastv1.SinkDescription) string {
 	return fmt.Sprintf("the sink %q cannot write its output, which the job keeps: %s", s.GetOperatorUid(), s.GetProblem().GetMessage())
 }

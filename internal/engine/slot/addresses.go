@@ -10,15 +10,15 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Dialer makes a connection to one node. It does not wait for it.
+// Dialer creates a connection to one node. It does not wait until the connection is established.
 type Dialer func(address string) (*grpc.ClientConn, error)
 
-// Addresses are the nodes that a process knows. It is shared by its slots and
-// safe for concurrent use.
+// Addresses is the list of nodes that a process knows. The process's slots share the list, and it is safe for concurrent use.
 type Addresses struct {
 	mu   sync.Mutex
 	list []string
-	// given are those that the program was given, which come first; slots have had their turn.
+	// given is the number of addresses that the program was given, which come first in the list. slots counts the slots that have
+	// called Turn.
 	given, slots int
 	// neighbours is how many slots in a row start at the same address.
 	neighbours int
@@ -55,7 +55,7 @@ func (a *Addresses) Turn(process string) (first, step int) {
 	return first, step
 }
 
-// Home returns where the first slot of a process begins.
+// Home returns the index of the address at which the first slot of a process starts.
 func (a *Addresses) Home(process string) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -74,7 +74,7 @@ func (a *Addresses) Meant(named, by string) string {
 	return named
 }
 
-// Socket returns the address of the node beside the program, "" if it was given none.
+// Socket returns the Unix socket address of the local node, or "" if the program was given none.
 func (a *Addresses) Socket() string {
 	if first := a.At(0); strings.HasPrefix(first, "unix:") {
 		return first
@@ -113,7 +113,7 @@ func (a *Addresses) Add(list []string) {
 	}
 }
 
-// Index returns the number of an address, which is learnt if it is new.
+// Index returns the index of an address, and adds the address if it is new.
 func (a *Addresses) Index(address string) int {
 	a.Add([]string{address})
 	a.mu.Lock()

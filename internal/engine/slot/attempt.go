@@ -18,7 +18,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// attempt is one life of a subtask. It belongs to the processing goroutine, and runs the loop that drives its parts.
+// attempt is one execution of a subtask. It belongs to the processing goroutine, and runs the loop that drives its parts.
 type attempt struct {
 	slot   *Slot
 	log    *slog.Logger
@@ -59,10 +59,10 @@ type attempt struct {
 	task     Task
 	restored []*holdfastv1.OperatorState
 	user     userContext
-	// userCode is set while user code runs, to tell its panics from those of this package. inRecords is set while that code processes
-	// records.
+	// userCode is set while user code runs, to distinguish its panics from panics in this package. inRecords is set while that code
+	// processes records.
 	userCode, inRecords bool
-	// stopped is why the current record cannot end as it should.
+	// stopped is the error that prevents the current record from completing.
 	stopped error
 
 	// records is the current run, and processed counts records since the attempt started.
@@ -70,7 +70,7 @@ type attempt struct {
 	processed uint64
 	runs      runLength
 	reports   recordReports
-	// slowTimer sets slow when a batch takes so long that its results are wanted before its end.
+	// slowTimer sets slow when a batch takes so long that its results should be released before it ends.
 	slow      atomic.Bool
 	slowTimer *time.Timer
 
@@ -86,10 +86,10 @@ type phase uint8
 
 const (
 	phaseRunning  phase = iota // there may be more records
-	phaseAtEnd                 // the input is at its end, and the last checkpoint is awaited
-	phaseFinished              // Finished has its place after the last flush
-	phaseFailed                // only the failure is still to be reported
-	phaseEnded                 // nothing of the attempt may continue
+	phaseAtEnd                 // the input has ended, and the attempt waits for the last checkpoint
+	phaseFinished              // Finished has been queued after the last flush
+	phaseFailed                // the failure still has to be reported
+	phaseEnded                 // the attempt must do nothing more
 )
 
 func newAttempt(s *Slot, as *assignment) *attempt {
@@ -123,7 +123,7 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 // acknowledgement.
 func (a *attempt) checkpoints() bool { return a.assign.GetCheckpointsEnabled() }
 
-// run lives the attempt to its end.
+// run runs the attempt until it ends.
 func (a *attempt) run(ctx context.Context) {
 	a.log.Info("assigned", "splits", len(a.read.splits), "restored", a.assign.GetRestoredCheckpointId())
 	if a.reports.on {
@@ -214,8 +214,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	return a.loop(ctx)
 }
 
-// stop ends the source and the user code. The reader closes in the background:
-// nothing that it still reads is looked at.
+// stop stops the source and the user code. The reader closes in the background, and any records that it still reads are ignored.
 func (a *attempt) stop() {
 	a.slot.session.progress.end()
 	a.slot.session.probe.Store(nil)
@@ -259,7 +258,7 @@ func (a *attempt) loop(ctx context.Context) error {
 			continue
 		default: // nothing to do for now
 			a.published.send()
-			if a.batches() != nil { // who takes no records does not learn that there are none
+			if a.batches() != nil { // an attempt that accepts no records cannot tell that its input is idle
 				a.time.source.starved = a.opened.Connector() != nil
 			}
 			a.time.source.tell(false)
@@ -282,7 +281,7 @@ func (a *attempt) loop(ctx context.Context) error {
 	}
 }
 
-// until returns how long a wait for something may take that may not be due at any time.
+// until returns the time left until due. If ok is false, nothing is due, and it returns one hour.
 func until(due time.Time, ok bool) time.Duration {
 	if !ok {
 		return time.Hour
@@ -290,7 +289,7 @@ func until(due time.Time, ok bool) time.Duration {
 	return time.Until(due)
 }
 
-// batches returns where the next batch comes from, nil while none may be begun.
+// batches returns the channel of the next batch, or nil while no batch may start.
 func (a *attempt) batches() chan *polled {
 	if a.throttled() || a.time.source.paused {
 		return nil
@@ -301,13 +300,13 @@ func (a *attempt) batches() chan *polled {
 // throttled reports whether the next record has to wait, for the first watermark or until some changes and output have been sent.
 func (a *attempt) throttled() bool { return a.time.holdsRecords() || a.holdsBack() }
 
-// holdsBack is throttled for timers, which may fire where records wait for the time.
+// holdsBack is like throttled, but for timers, which may fire while records wait for the first watermark.
 func (a *attempt) holdsBack() bool {
 	return a.barriers.halts() || a.direct.full() || a.full() || !a.checkpoints() && a.flusher.active
 }
 
-// fail stops the attempt for the host too. The message must arrive under a token
-// that is current, so a broken stream is waited for (rule 8.1).
+// fail reports the attempt's failure to the host. The message must carry a current token, so fail waits for a broken stream to
+// resume (rule 8.1).
 func (a *attempt) fail(ctx context.Context, f *failure) {
 	a.log.Error("the attempt failed", "class", f.class, "reason", ReasonName(f.reason), "error", f.err)
 	a.slot.cfg.Failed()

@@ -7,18 +7,19 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// barrierState is the place of a barrier on its way through an attempt. A barrier goes through the states in this order, and may skip
-// the first two.
+// barrierState says how far an attempt has come in handling a barrier. A barrier passes through the states in this order, and may
+// skip the first two.
 type barrierState uint8
 
 const (
-	// awaitsCut: the cut waits for the positions of the source or, without checkpoints, for the output before it (rule 6.11).
+	// awaitsCut means that the cut waits for the source's positions or, in a job without checkpoints, for the earlier output (rule
+	// 6.11).
 	awaitsCut barrierState = iota
-	// awaitsEndOfTime: the job drains, and time goes to its end before the cut (rule 15.4).
+	// awaitsEndOfTime means that the job is draining, and the watermark must advance to the end of time before the cut (rule 15.4).
 	awaitsEndOfTime
-	// sealed: the cut is made, and the changes before it are being flushed.
+	// sealed means that the cut is made, and the changes before it are being flushed.
 	sealed
-	// awaitsOutcome: CheckpointReady is sent, and the coordinator has not yet decided (rule 6.7).
+	// awaitsOutcome means that CheckpointReady is sent, and the coordinator has not yet decided (rule 6.7).
 	awaitsOutcome
 )
 
@@ -26,7 +27,8 @@ const (
 type barrier struct {
 	*holdfastv1.Barrier
 	state barrierState
-	// The rest is taken at the cut. ends are where the splits ended then, as far as the source knew, and output has the marks of the sinks.
+	// The remaining fields are set at the cut. ends holds the end offsets of the splits at that time, as far as the source knew
+	// them, and output holds the marks of the sinks.
 	positions []source.Position
 	ends      []int64
 	operator  operatorSnapshot
@@ -37,12 +39,13 @@ type barrier struct {
 // endsJob reports whether the job ends with the checkpoint.
 func (b *barrier) endsJob() bool { return b.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE }
 
-// barriers has the checkpoints of an attempt that are not decided. Several may await their outcome; each other state has at most one.
+// barriers holds an attempt's undecided checkpoints. Several may be in the state awaitsOutcome, but at most one is in each other
+// state.
 type barriers struct {
 	open []*barrier
-	// lastCut and completed are the newest checkpoints that were cut, and that are known to be completed.
+	// lastCut is the newest checkpoint that was cut, and completed is the newest that is known to have completed.
 	lastCut, completed uint64
-	// halted is the checkpoint after whose cut nothing is processed unless it is aborted, or 0.
+	// halted is the checkpoint whose cut has halted processing, or 0. Processing resumes only if that checkpoint is aborted.
 	halted uint64
 }
 
@@ -75,7 +78,7 @@ func (bs *barriers) take(state barrierState) *barrier {
 	return b
 }
 
-// halts reports whether the attempt stands still after the cut of a checkpoint with which the job ends (rule 6.8).
+// halts reports whether the attempt has halted at the cut of a checkpoint that ends the job (rule 6.8).
 func (bs *barriers) halts() bool { return bs.halted != 0 }
 
 // abort forgets a checkpoint, and reports whether it was sealed (rule 6.6). Outcomes come in order and the newest may stand for

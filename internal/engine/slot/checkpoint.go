@@ -26,7 +26,7 @@ func (a *attempt) barrier(b *barrier) error {
 	return a.cut(b)
 }
 
-// cutAwaited continues with a barrier that has waited for the source, if there is one.
+// cutAwaited resumes the barrier that was waiting for the source, if there is one.
 func (a *attempt) cutAwaited() error {
 	if a.barriers.at(awaitsCut) == nil || !a.checkpoints() {
 		return nil
@@ -34,7 +34,8 @@ func (a *attempt) cutAwaited() error {
 	return a.barrier(a.barriers.take(awaitsCut))
 }
 
-// settle makes a cut that waits for the output before it. It is called between two records, and none is processed meanwhile.
+// settle waits until the earlier output is safe, and then makes the pending cut. It is called between two records, and no record is
+// processed meanwhile.
 func (a *attempt) settle(ctx context.Context) error {
 	for a.mayCut() && a.barriers.at(awaitsCut) != nil {
 		if a.time.drains(a.barriers.at(awaitsCut)) {
@@ -56,8 +57,8 @@ func (a *attempt) settle(ctx context.Context) error {
 	return nil
 }
 
-// cut is between two records (rules 6.1, 6.4 and 6.5). Output of the records before it leaves
-// now: once the checkpoint is complete they are not read again (rule 6.2).
+// cut makes the cut of a checkpoint between two records (rules 6.1, 6.4 and 6.5). It releases the output of the earlier records,
+// because they are not read again once the checkpoint is complete (rule 6.2).
 func (a *attempt) cut(b *barrier) error {
 	n := b.GetCheckpointId()
 	crashpoint.Hit(crashpoint.BarrierReceived)
@@ -82,8 +83,8 @@ func (a *attempt) cut(b *barrier) error {
 	return nil
 }
 
-// ready follows the last flush of the seal, once the output before it is safe (rule
-// 6.2). It takes its place in the window; false means that it may not go yet.
+// ready sends CheckpointReady after the last flush of the sealed changes, once the earlier output is safe (rule 6.2). The message
+// takes a place in the send window. ready returns false if it cannot be sent yet.
 func (a *attempt) ready(b *barrier) bool {
 	if !safe(b.output) {
 		return false
@@ -108,7 +109,7 @@ func (a *attempt) ready(b *barrier) bool {
 	return true
 }
 
-// aborted dissolves the seal of a checkpoint that will not complete.
+// aborted unseals the changes of a checkpoint that will not complete.
 func (a *attempt) aborted(n uint64) {
 	if a.barriers.abort(n) {
 		a.store.Dissolve()
@@ -123,8 +124,8 @@ func (a *attempt) decided(n uint64) {
 	}
 }
 
-// finish follows the last flush of a bounded source (rule 8.2). Everything before
-// it is acknowledged, so there is room in the window.
+// finish sends Finished after the last flush of a bounded source (rule 8.2). All earlier messages are acknowledged, so there is
+// room in the window.
 func (a *attempt) finish() error {
 	operator := a.operatorSnapshot(0)
 	if e := operator.declined; e != nil {

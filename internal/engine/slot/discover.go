@@ -19,7 +19,7 @@ type finders struct {
 	running map[search]*finder
 }
 
-// search is a question: another one about the same source is asked beside it.
+// search identifies a request for splits. Different requests about the same source run concurrently.
 type search struct {
 	uid     string
 	request uint64
@@ -67,7 +67,7 @@ func (f *finders) done(id search, one *finder) {
 	}
 }
 
-// stop ends every search: the stream that asked is gone.
+// stop cancels all searches, because the stream that requested them has ended.
 func (f *finders) stop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -77,7 +77,7 @@ func (f *finders) stop() {
 	f.running = nil
 }
 
-// find asks a source for its splits, or where they continue if a person moves it.
+// find asks a source for its splits or, if a user repositions the source, for the positions at which the splits continue.
 func find(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits, options source.DiscoverOptions) ([]source.Split, error) {
 	to := ask.GetSought()
 	if to == nil {
@@ -97,7 +97,7 @@ func find(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits
 	return m.FindOffsets(ctx, d)
 }
 
-// discover asks until there is an answer; nil if the stream ended first.
+// discover retries until the source answers. It returns nil if the stream ends first.
 func (s *session) discover(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits) *holdfastv1.SplitsFound {
 	found := &holdfastv1.SplitsFound{OperatorUid: ask.GetOperatorUid(), RequestId: ask.GetRequestId()}
 	options := source.DiscoverOptions{ResolveOffsets: ask.GetResolveOffsets(), NewAtFirstOffset: ask.GetNewAtFirstOffset(),
@@ -119,7 +119,7 @@ func (s *session) discover(ctx context.Context, src source.Source, ask *holdfast
 		case errors.Is(err, source.ErrSourceNotFound), errors.Is(err, source.ErrPermanent):
 			s.log.Error("no splits", "operator", ask.GetOperatorUid(), "error", err)
 			found.Error = sourceError(err)
-			// error.proto: SOURCE_NOT_FOUND names the topic.
+			// error.proto requires SOURCE_NOT_FOUND to name the topic.
 			if spec, err := src.Spec(); err == nil && found.Error.Metadata == nil {
 				found.Error.Metadata = map[string]string{"topic": strings.Join(spec.Topics, ",")}
 			}

@@ -6,9 +6,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// finishUp flushes everything, waits for the last checkpoint and until the output is
-// released and safe, says Finished and waits until that is durable (rule 8.2). Barriers
-// are answered before it.
+// finishUp ends an attempt whose input has ended (rule 8.2). It flushes all changes, waits for the last checkpoint, and waits until
+// the output is released and safe. Then it sends Finished and waits until that is durable. It answers barriers until it sends
+// Finished.
 func (a *attempt) finishUp(ctx context.Context) error {
 	if err := a.time.end(ctx); err != nil {
 		return err
@@ -47,12 +47,12 @@ func (a *attempt) finishUp(ctx context.Context) error {
 
 // endInput notes where the input ended, and tells the host, so that the last checkpoint need not wait for the interval.
 func (a *attempt) endInput() {
-	a.published.send() // other subtasks are at their ends behind it
+	a.published.send() // EndOfInput must follow the output for other subtasks
 	a.phase, a.endAfter = phaseAtEnd, max(a.barriers.lastCut, a.barriers.completed)
 	a.sendEndOfInput()
 }
 
-// sendEndOfInput has no place in the window, so it goes again after each resume.
+// sendEndOfInput sends EndOfInput. The message is not tracked in the send window, so it is sent again after each resume.
 func (a *attempt) sendEndOfInput() {
 	if a.phase != phaseAtEnd || a.mayFinish() {
 		return

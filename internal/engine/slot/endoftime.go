@@ -13,8 +13,8 @@ func (o *Timed) noteFired(timer workingcopy.Timer, domain Domain) {
 	}
 }
 
-// endedThrough returns the latest timer that the end of time has fired in a window or a join, or nil if it has reached none of them
-// (rule 15.11).
+// endedThrough returns the time of the latest window or join timer that the final watermark has fired, or nil if that watermark has
+// reached no window or join (rule 15.11).
 func (t *timing) endedThrough() *int64 {
 	through, ended := int64(math.MinInt64), false
 	for _, o := range t.operators {

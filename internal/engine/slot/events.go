@@ -61,7 +61,7 @@ func (a *attempt) wait(ctx context.Context) error {
 	}
 }
 
-// handle handles one event. errOver: the attempt is not the slot's any more.
+// handle handles one event. It returns errOver if the attempt was taken away from this slot.
 func (a *attempt) handle(e event) error {
 	switch {
 	case e.fatal != nil:
@@ -85,7 +85,7 @@ func (a *attempt) handle(e event) error {
 		a.slot.ended = m.JobEnded
 		return a.end()
 	case *holdfastv1.HostMessage_Fenced:
-		// The reading goroutine let it pass, so it names another attempt.
+		// The reading goroutine passes this message on only if it names another attempt.
 		return a.end()
 	case *holdfastv1.HostMessage_Resume:
 		return a.resume(e.gen, m.Resume)
@@ -148,7 +148,7 @@ func (a *attempt) end() error {
 	return errOver
 }
 
-// tokenOf returns the token that a message down carries.
+// tokenOf returns the token of a message from the host.
 func tokenOf(msg *holdfastv1.HostMessage) (uint64, bool) {
 	switch m := msg.GetMessage().(type) {
 	case *holdfastv1.HostMessage_FlushAck:
@@ -175,8 +175,8 @@ func tokenOf(msg *holdfastv1.HostMessage) (uint64, bool) {
 	return 0, false
 }
 
-// resume continues under a new token: all that the log had not applied by then is sent again,
-// with the same seq (rule 7.2).
+// resume continues the attempt under a new token. Every frame that the log had not applied is sent again, with the same seq (rule
+// 7.2).
 func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	if r.GetAttempt() != a.id {
 		return nil
@@ -188,7 +188,7 @@ func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	}
 	for _, f := range a.link.frames {
 		if !a.link.sendFrame(f) {
-			// The stream is gone again; the next resume starts anew.
+			// The stream has broken again. The next resume starts from scratch.
 			return nil
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // maxErrorText keeps a failure far below the limit of a message.
 const maxErrorText = 8 << 10
 
-// Ways for an attempt to end that are no failures.
+// Errors that end an attempt without being failures.
 var (
 	// errOver means that the attempt was taken away, and must stop at once.
 	errOver = errors.New("the attempt is over")
@@ -35,13 +35,13 @@ type failure struct {
 func (f *failure) Error() string { return f.err.Error() }
 func (f *failure) Unwrap() error { return f.err }
 
-// userFailure returns an error of user code, or one that user code ran into.
+// userFailure wraps an error that user code has returned or run into as a failure.
 func userFailure(err error) *failure {
 	var f *failure
 	if errors.As(err, &f) {
 		return f
 	}
-	if e, ok := errors.AsType[*budget.Excess](err); ok { // of the node that runs the slot: it suspends the job
+	if e, ok := errors.AsType[*budget.Excess](err); ok { // the node that runs the slot is out of memory, which suspends the job
 		return &failure{class: holdfastv1.FailureClass_FAILURE_CLASS_USER, reason: holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, metadata: e.Metadata(), err: e}
 	}
 	var metadata map[string]string
@@ -53,7 +53,7 @@ func userFailure(err error) *failure {
 	switch {
 	case errors.Is(err, ErrTooLarge):
 		reason = holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE
-	case errors.As(err, new(*source.UnreadableError)): // another attempt would read the same, so the job is suspended
+	case errors.As(err, new(*source.UnreadableError)): // another attempt would read the same input, so the job is suspended
 		reason = holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS
 		err = fmt.Errorf("%w. Correct the input or the format, or set execution.record-errors.action to skip or dead-letter; then start the program again, or run `holdfast resume`", err)
 	case errors.Is(err, ErrKeySpread): // rule 4.9
@@ -137,8 +137,7 @@ func withStack(metadata map[string]string, err error) map[string]string {
 	return all
 }
 
-// newError makes an error that can always be encoded: text of user code may be
-// of any length and no UTF-8.
+// newError returns an error message that can always be encoded. Text from user code may be of any length, and may be invalid UTF-8.
 func newError(reason holdfastv1.ErrorReason, message string, metadata map[string]string) *holdfastv1.Error {
 	e := &holdfastv1.Error{Reason: reason, Message: clip(message)}
 	for k, v := range metadata {
@@ -152,7 +151,7 @@ func newError(reason holdfastv1.ErrorReason, message string, metadata map[string
 
 func clip(text string) string { return bounded(text, maxErrorText) }
 
-// sourceError returns the answer to DiscoverSplits where there is none.
+// sourceError returns the error that answers DiscoverSplits if discovery has failed.
 func sourceError(err error) *holdfastv1.Error {
 	f := sourceFailure(err)
 	return newError(f.reason, f.Error(), withStack(f.metadata, err))

@@ -18,18 +18,17 @@ type getter struct {
 	lastID uint64
 }
 
-// openGet is the question under way.
+// openGet is the Get that awaits its answer.
 type openGet struct {
 	id      uint64
 	request *workingcopy.Request
-	// timers are set in place of request where it is for those that are due.
+	// timers is set instead of request if the Get asks for due timers.
 	timers                timerQuestion
 	byHostClock, answered bool
 }
 
-// fetch asks for every key that is missing and waits for the answers. No record
-// is processed meanwhile, so no key with a Get under way is (rule 5.3); between
-// records a barrier is answered nevertheless.
+// fetch requests every missing key and waits for the answers. No record is processed meanwhile, so no key is processed while its
+// Get is pending (rule 5.3). Between records, barriers are still answered.
 func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) error {
 	for {
 		l := a.slot.limits
@@ -39,7 +38,7 @@ func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) e
 			return nil
 		}
 		if request == nil {
-			// Changes of the keys are in flight; their acknowledgements come first.
+			// Changes to these keys are in flight. Wait for their acknowledgements first.
 			if err := wait(ctx); err != nil {
 				return err
 			}
@@ -52,7 +51,7 @@ func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) e
 				return err
 			}
 		}
-		a.gets.open = nil // Values that come again are no answer (rule 5.3)
+		a.gets.open = nil // repeated Values must not count as an answer (rule 5.3)
 	}
 }
 
@@ -95,7 +94,7 @@ func (g *getter) answer(v *holdfastv1.Values) error {
 	return nil
 }
 
-// fetchInRecord is fetch in the middle of a record.
+// fetchInRecord is like fetch, but is called in the middle of a record.
 func (a *attempt) fetchInRecord() error {
 	return a.inRecord(func(ctx context.Context) error { return a.fetch(ctx, a.waitInRecord) })
 }
@@ -131,10 +130,10 @@ func (rt *Runtime) Pause(d time.Duration) error {
 	return a.endWaitInRecord(err)
 }
 
-// endWaitInRecord follows a wait in the middle of a record, which ended with err.
+// endWaitInRecord cleans up after a wait in the middle of a record. err is the result of that wait.
 func (a *attempt) endWaitInRecord(err error) error {
 	if err != nil {
-		// Half a record must not be flushed, whatever ended it.
+		// The changes of a half-processed record must not be flushed, whatever interrupted it.
 		a.stopped = err
 		if errors.Is(err, errDrain) {
 			a.stopped = a.end()
@@ -147,7 +146,7 @@ func (a *attempt) endWaitInRecord(err error) error {
 	return a.stopped
 }
 
-// waitInRecord handles one message without touching the order of records.
+// waitInRecord waits for one message and handles it, without affecting the order of records.
 func (a *attempt) waitInRecord(ctx context.Context) error {
 	for {
 		e, ok := a.slot.nextEvent()

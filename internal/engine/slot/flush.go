@@ -12,11 +12,11 @@ import (
 type flusher struct {
 	store *workingcopy.Store
 	link  *uplink
-	// mostBytes and delay bound how much may be unflushed, and for how long.
+	// mostBytes limits the size of the unflushed changes, and delay limits their age.
 	mostBytes int
 	delay     time.Duration
-	// active is set during a flush, which ends when left more changes are sent. Changes that are made meanwhile belong to the next
-	// flush, or this one would never end.
+	// active is set during a flush, and left is the number of changes that the flush still has to send. Changes that are made
+	// meanwhile belong to the next flush. Otherwise this flush would never end.
 	active     bool
 	left       int
 	dirtySince time.Time
@@ -33,13 +33,13 @@ func flushDelay(cfg *Config, checkpoints bool) time.Duration {
 
 func (f *flusher) start() { f.active, f.left = true, f.store.Pending() }
 
-// reset ends a flush: its changes are sent, or belong to a seal.
+// reset ends a flush after its changes have been sent or sealed.
 func (f *flusher) reset() { f.active, f.dirtySince = false, time.Time{} }
 
 // full reports whether no record may be processed before some changes are flushed.
 func (f *flusher) full() bool { return f.store.UnflushedBytes() >= f.mostBytes }
 
-// due returns when the oldest change gets too old.
+// due returns the time by which the oldest change must be flushed.
 func (f *flusher) due() (time.Time, bool) {
 	return f.dirtySince.Add(f.delay), !f.dirtySince.IsZero() && !f.active
 }
@@ -96,13 +96,13 @@ func (a *attempt) pump() {
 	}
 }
 
-// flushTime returns when pump has to be called for changes that get too old.
+// flushTime returns the time at which pump must be called to flush the oldest change.
 func (a *attempt) flushTime() (time.Time, bool) {
 	at, due := a.flusher.due()
 	return at, due && a.barriers.at(sealed) == nil
 }
 
-// acknowledge takes a cumulative acknowledgement (rules 5.5 and 6.3).
+// acknowledge handles a cumulative acknowledgement (rules 5.5 and 6.3).
 func (a *attempt) acknowledge(through uint64) error {
 	if err := a.link.acknowledge(through); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 // event is what the reading goroutine hands to the processing one. Exactly one
 // of welcome, msg, fatal and lost is set.
 type event struct {
-	// gen numbers the stream that it came from.
+	// gen is the sequence number of the stream that the event came from.
 	gen     uint64
 	welcome *holdfastv1.Welcome
 	msg     *holdfastv1.HostMessage
@@ -20,7 +20,7 @@ type event struct {
 	restored []*holdfastv1.OperatorState
 	// inputs receives the records that other subtasks send to the attempt of an Assign.
 	inputs *inputs
-	// assigned is set by the inbox for an Assign. It is done as soon as an event arrives that ends that attempt.
+	// assigned is a context that the inbox sets for an Assign. It is cancelled as soon as an event arrives that ends that attempt.
 	assigned context.Context
 	fatal    error
 	// lost is set if the stream has ended, and with it the attempt that was bound to it.
@@ -36,7 +36,7 @@ type inbox struct {
 	// afford only one load.
 	attention atomic.Bool
 	wake      chan struct{}
-	// stuck is closed when the end of an attempt was not taken for as long as patience: user code does not return.
+	// stuck is closed if an event that ends the attempt is not taken within patience, which means that user code does not return.
 	stuck    chan struct{}
 	patience time.Duration
 	waiting  *time.Timer
@@ -67,7 +67,7 @@ func (b *inbox) put(e event) {
 	b.poke()
 }
 
-// endsAttempt reports whether no attempt goes on after the event.
+// endsAttempt reports whether the event ends any running attempt.
 func (e event) endsAttempt() bool {
 	switch e.msg.GetMessage().(type) {
 	case *holdfastv1.HostMessage_Assign, *holdfastv1.HostMessage_Revoke, *holdfastv1.HostMessage_Fenced, *holdfastv1.HostMessage_JobEnded:
@@ -85,13 +85,13 @@ func (b *inbox) poke() {
 	}
 }
 
-// take returns everything there is and lowers the attention flag.
+// take removes and returns all events, and clears the attention flag.
 func (b *inbox) take() []event {
 	b.attention.Store(false)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.waiting != nil && b.waiting.Stop() {
-		b.waiting = nil // else user code has returned too late
+		b.waiting = nil // otherwise user code has returned too late
 	}
 	events := b.events
 	b.events = nil

@@ -24,7 +24,7 @@ type inputs struct {
 
 func newInputs(token uint64) *inputs { return &inputs{token: token, more: make(chan struct{}, 1)} }
 
-// put adds an Input, or a Watermark in its place among them.
+// put appends an Input or a Watermark to the queue, which keeps them in order.
 func (q *inputs) put(m *holdfastv1.HostMessage) {
 	q.mu.Lock()
 	q.queue = append(q.queue, m)
@@ -35,7 +35,7 @@ func (q *inputs) put(m *holdfastv1.HostMessage) {
 	}
 }
 
-// next waits for the next one; nil: ctx has ended.
+// next waits for the next message. It returns nil if ctx ends.
 func (q *inputs) next(ctx context.Context) *holdfastv1.HostMessage {
 	for {
 		q.mu.Lock()
@@ -54,13 +54,13 @@ func (q *inputs) next(ctx context.Context) *holdfastv1.HostMessage {
 	}
 }
 
-// inputPlace names a record that came from another subtask, or will.
+// inputPlace identifies a past or future record from another subtask.
 type inputPlace struct {
 	seq    uint64
 	record uint32
 }
 
-// startInputs is startPoller for a chain whose records come from other subtasks.
+// startInputs is like startPoller, for a chain whose records come from other subtasks.
 func startInputs(ctx context.Context, a *attempt) *poller {
 	p, ctx := newPoller(ctx)
 	index := map[uint32]int{}
@@ -71,7 +71,7 @@ func startInputs(ctx context.Context, a *attempt) *poller {
 	return p
 }
 
-// feed makes batches of inputs, one ahead of the processing. The split of a record is the index of its edge.
+// feed converts inputs into batches, one batch ahead of the processing. The split of each record is the index of its edge.
 func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 	var room columnRoom
 	for b := p.takeEmpty(ctx); b != nil; b = p.takeEmpty(ctx) {
@@ -106,7 +106,7 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 	}
 }
 
-// columnRoom is used again for each batch of columns.
+// columnRoom holds buffers that are reused for each batch of columns.
 type columnRoom struct {
 	rows []source.Row
 }
@@ -139,7 +139,7 @@ func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split 
 	return began, nil
 }
 
-// place returns where a cell of a column is, and where the next one begins.
+// place returns the bounds of a cell in a column, and the offset of the next cell.
 func place(at int, length uint32) (from, to int32, next int) {
 	if length == 0 {
 		return source.Null, source.Null, at
@@ -148,7 +148,7 @@ func place(at int, length uint32) (from, to int32, next int) {
 	return int32(at), int32(next), next
 }
 
-// edges returns the inputs of an attempt as records name them.
+// edges returns the input edges of an attempt as the splits that records refer to.
 func edges(a *holdfastv1.Assign) (out []source.Split) {
 	for _, e := range a.GetInputs() {
 		out = append(out, source.Split{Topic: e.GetFromUid(), Partition: e.GetInput()})
@@ -156,7 +156,7 @@ func edges(a *holdfastv1.Assign) (out []source.Split) {
 	return out
 }
 
-// took follows the last record of an input.
+// took notes that the last record of an input has been processed.
 func (a *attempt) took(seq uint64) {
 	a.at = inputPlace{seq: seq + 1}
 	a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_InputProcessed{

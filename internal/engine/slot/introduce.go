@@ -7,11 +7,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// introduceEvery is how often a slot tries to reach the agent beside it while its stream is elsewhere.
+// introduceEvery is how often a slot tries to reach its local agent while its stream is connected to another node.
 const introduceEvery = 2 * time.Second
 
-// introduce tells the agent at a socket of this slot, as soon as it answers. The leader then knows where the stream belongs, and
-// moves it there at a moment when that costs nothing (rule 3.9).
+// introduce announces this slot to the agent at a socket, as soon as the agent answers. The leader then knows where the stream
+// belongs, and moves it there when the move costs nothing (rule 3.9).
 func (s *session) introduce(ctx context.Context, socket string) {
 	for {
 		select {

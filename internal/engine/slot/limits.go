@@ -4,7 +4,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// limits are docs/protocol.md, section 10.
+// limits holds the limits of docs/protocol.md, section 10.
 type limits struct {
 	message, key, value  int
 	flush, inFlightBytes int
@@ -23,7 +23,7 @@ func defaultLimits() limits {
 	}
 }
 
-// limitsFrom takes the defaults where a host says nothing.
+// limitsFrom returns the limits in a Welcome, with defaults for those that the host omits.
 func limitsFrom(w *holdfastv1.Welcome) limits {
 	out, l := defaultLimits(), w.GetLimits()
 	out.divides = w.GetDivides()

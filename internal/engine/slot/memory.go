@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// leastDirtyBytes is how much may change before a flush, however little room the working copy has.
+// leastDirtyBytes is the amount of changes that may always accumulate before a flush, however small the working copy's budget is.
 const leastDirtyBytes = 256 << 10
 
 // memoryShare keeps the working copy of an attempt within its size.
@@ -17,20 +17,21 @@ type memoryShare struct {
 	cfg     *Config
 	store   *workingcopy.Store
 	flusher *flusher
-	// account is the working copy's part of a node's budget; nil outside a node.
+	// account is the working copy's share of a node's memory budget. It is nil outside a node.
 	account *budget.Account
 	// evictedTo is the size of the working copy after the last eviction.
 	evictedTo int
 }
 
-// evict shrinks the working copy to its size, or to the room that the node has for it in the simple mode. The caller holds no entry over it.
+// evict shrinks the working copy to its configured size or, in the simple mode, to the memory that the node grants it. The caller
+// must not hold any entry across the call.
 func (m *memoryShare) evict() {
 	if m.account != nil {
 		cfg := m.cfg
 		room := int(m.account.Room(int64(cfg.WorkingCopyBytes)))
 		m.store.SetMaxBytes(room)
 		m.flusher.mostBytes = cfg.DirtyBytes
-		if room < cfg.WorkingCopyBytes { // what is not flushed cannot be evicted
+		if room < cfg.WorkingCopyBytes { // unflushed changes cannot be evicted
 			m.flusher.mostBytes = min(cfg.DirtyBytes, max(room/2, leastDirtyBytes))
 		}
 	}
@@ -39,7 +40,7 @@ func (m *memoryShare) evict() {
 	m.account.Set(int64(m.evictedTo))
 }
 
-// evictInNode evicts after each run: the values of a whole batch may be more than a node has room for.
+// evictInNode evicts after each run, because the values of a whole batch may exceed the node's memory.
 func (m *memoryShare) evictInNode() {
 	if m.account != nil {
 		m.evict()
@@ -54,10 +55,10 @@ func (m *memoryShare) grown() int {
 	return m.store.Bytes() - m.evictedTo
 }
 
-// idleShrink is how often a working copy in a node looks at its room while no records come.
+// idleShrink is how often an idle working copy in a node checks its memory budget.
 const idleShrink = time.Second
 
-// shrinkWhileIdle gives memory back that other jobs of the node need, and returns how soon it wants to look again.
+// shrinkWhileIdle releases memory that other jobs on the node need, and returns the time until the next check.
 func (m *memoryShare) shrinkWhileIdle() time.Duration {
 	if m.account == nil || m.store.Bytes() <= leastDirtyBytes {
 		return time.Hour
@@ -66,7 +67,8 @@ func (m *memoryShare) shrinkWhileIdle() time.Duration {
 	return idleShrink
 }
 
-// awaitLargeRecords reads no further ahead while the node has granted memory for a large record, and frees the batch once it is processed.
+// awaitLargeRecords stops reading ahead while the poller holds memory that the node granted for a large record. It frees the batch
+// once the batch is processed.
 func (p *poller) awaitLargeRecords(ctx context.Context) {
 	if !p.memory.HoldsRecord() {
 		return

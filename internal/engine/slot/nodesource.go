@@ -20,9 +20,9 @@ import (
 const (
 	// firstHeartbeat is how long a stream of the simple mode may be silent at first (rule S3).
 	firstHeartbeat = 10 * time.Second
-	// stopWithin is how long End is waited for after Stop.
+	// stopWithin is how long to wait for End after sending Stop.
 	stopWithin = 2 * time.Second
-	// exitRefused is the exit status of an End that would come again.
+	// exitRefused is the exit status in an End whose cause would recur on a retry.
 	exitRefused = 78
 )
 
@@ -32,10 +32,10 @@ const (
 //
 // # Errors
 //
-// *FatalError where a node refuses the sources.
+// It returns a *FatalError if a node refuses the sources.
 func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan, answer func(*simplev1.Call) *simplev1.Answer) error {
 	var logged time.Time
-	// Where the first slot is, the records need not go from node to node.
+	// Start at the node of the first slot, so that records need not travel between nodes.
 	for next, failures := cfg.Addresses.Home(cfg.ProcessID), 0; ctx.Err() == nil; next++ {
 		address, began := cfg.Addresses.At(next), time.Now()
 		end, err := runSourcesAt(ctx, cfg, address, plan, answer)
@@ -65,7 +65,7 @@ func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan, answer fun
 
 func finalOutcome() map[string]string { return map[string]string{"outcome": "final"} }
 
-// endOfSources is nil where the job has ended or has another generation, and after Stop.
+// endOfSources converts an End into an error. It returns nil if the job has ended, if the job has a new generation, or after Stop.
 func endOfSources(end *simplev1.End) error {
 	if end.GetExitStatus() == 0 || end.GetJobStatus() != "" || end.GetReason() == "SUPERSEDED" || end.GetReason() == "STOPPED" {
 		return nil
@@ -77,14 +77,14 @@ func endOfSources(end *simplev1.End) error {
 	return f
 }
 
-// runSourcesAt runs one stream, to its End or to an error.
+// runSourcesAt runs one stream until it receives End or fails.
 func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev1.Plan, answer func(*simplev1.Call) *simplev1.Answer) (*simplev1.End, error) {
 	conn, err := cfg.Dial(address)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
 	defer conn.Close()
-	// The stream outlives ctx for a moment, so that the node ends the sources in order.
+	// The stream outlives ctx for a moment, so that the node can stop the sources cleanly.
 	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopWithin, cancel) })()
@@ -137,7 +137,8 @@ func withoutKey(line string) string {
 	return message + line[len(quoted):]
 }
 
-// answerNode sends answers, the echoes of heartbeats, and Stop when the program ends. The reader hears of a stream that has broken.
+// answerNode sends answers and heartbeat echoes, and sends Stop when the program ends. It leaves it to the reader to report a
+// broken stream.
 func answerNode(program, streamCtx context.Context, stream simplev1.SimpleService_RunClient, echoes <-chan struct{}, answers <-chan *simplev1.Answer) {
 	for stop := program.Done(); ; {
 		select {

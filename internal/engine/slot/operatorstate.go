@@ -6,14 +6,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// operatorSnapshot is the operator state of a cut, or why there is none.
+// operatorSnapshot holds the operator state at a cut, or the error that prevented taking it.
 type operatorSnapshot struct {
 	states   []*holdfastv1.OperatorState
 	declined *holdfastv1.Error
 }
 
-// operatorSnapshot takes the operator state of this moment, for a checkpoint or, with
-// 0, for the end of the source (rules 6.9 and 6.10).
+// operatorSnapshot captures the current operator state for a checkpoint or, if checkpoint is 0, for the end of the source (rules
+// 6.9 and 6.10).
 func (a *attempt) operatorSnapshot(checkpoint uint64) operatorSnapshot {
 	a.userCode = true
 	states, err := a.task.Snapshot(checkpoint)
@@ -47,8 +47,8 @@ type assigning struct {
 	states   []*holdfastv1.OperatorState
 }
 
-// assigned takes an assignment. It is not held before all of its operator state is
-// there: if the stream breaks before that, there is nothing that could be resumed.
+// assigned handles an Assign. The slot does not hold the attempt until all of its operator state has arrived. If the stream breaks
+// before that, there is nothing to resume.
 func (r *reader) assigned(msg *holdfastv1.HostMessage, a *holdfastv1.Assign) {
 	r.assigning = &assigning{msg: msg, assign: a}
 	r.inputs = newInputs(a.GetFencingToken())
@@ -56,7 +56,7 @@ func (r *reader) assigned(msg *holdfastv1.HostMessage, a *holdfastv1.Assign) {
 	r.begin()
 }
 
-// restored takes a part of the operator state of the newest assignment.
+// restored receives a part of the operator state for the newest assignment.
 func (r *reader) restored(m *holdfastv1.RestoredOperatorState) {
 	g := r.assigning
 	if g == nil || g.assign.GetFencingToken() != m.GetFencingToken() {
@@ -67,7 +67,7 @@ func (r *reader) restored(m *holdfastv1.RestoredOperatorState) {
 	r.begin()
 }
 
-// begin passes the assignment on if it is whole.
+// begin passes the assignment on once all of its operator state has arrived.
 func (r *reader) begin() {
 	g := r.assigning
 	if g.messages < g.assign.GetOperatorStateMessages() {

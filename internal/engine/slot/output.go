@@ -14,7 +14,7 @@ import (
 type Output struct {
 	W   io.Writer
 	Buf []byte
-	// Sink reports the fate of the records that W has taken. If it is nil, they are written when W returns.
+	// Sink reports whether the records that W has accepted are safe. If Sink is nil, they count as written when W returns.
 	Sink Sink
 	// If Waits is set, a checkpoint waits until Sink has confirmed the records before its cut.
 	Waits bool
@@ -30,18 +30,17 @@ func (o *Output) Empty() {
 	}
 }
 
-// Sink is a writer that works in the background, as an attempt sees it.
+// Sink is an attempt's view of a writer that works in the background.
 type Sink interface {
 	// Mark ends the current generation of written records, and returns its number.
 	Mark() uint64
-	// Safe is the newest generation that, with all before it, cannot be lost. An error
-	// ends the attempt.
+	// Safe returns the newest generation up to which no record can be lost. An error ends the attempt.
 	Safe() (uint64, error)
 	// Full reports whether writing should pause.
 	Full() bool
 }
 
-// pendingOutput may be seen once everything through seq is durable.
+// pendingOutput is output that may become visible once all frames through seq are durable.
 type pendingOutput struct {
 	seq uint64
 	w   io.Writer
@@ -50,7 +49,7 @@ type pendingOutput struct {
 
 // directOutput is the output that the process writes itself, without the host: standard output, and sinks that are not exactly-once.
 type directOutput struct {
-	// task is nil until it is made.
+	// task is nil until the task has been created.
 	task    Task
 	pending []pendingOutput
 }
@@ -79,7 +78,7 @@ func (d *directOutput) write() error {
 	return nil
 }
 
-// release writes the output that everything through seq allows.
+// release writes the output that was waiting for the frames through seq to become durable.
 func (d *directOutput) release(seq uint64) error {
 	for len(d.pending) > 0 && d.pending[0].seq <= seq {
 		o := d.pending[0]
@@ -104,7 +103,7 @@ func write(w io.Writer, buf []byte) (err error) {
 	return nil
 }
 
-// mark is a generation of a sink that has to be safe.
+// mark identifies a generation of a sink's output that must become safe.
 type mark struct {
 	sink       Sink
 	generation uint64
@@ -122,7 +121,7 @@ func (d *directOutput) mark(all bool) []mark {
 	return marks
 }
 
-// check fails the attempt for a sink that failed.
+// check returns a failure if any sink has failed.
 func (d *directOutput) check() error {
 	if d.task == nil {
 		return nil
@@ -155,7 +154,7 @@ func (d *directOutput) full() bool {
 	return false
 }
 
-// settleSinks waits until everything that was put out is safe.
+// settleSinks waits until all emitted output is safe.
 func (a *attempt) settleSinks(ctx context.Context) error {
 	for marks := a.direct.mark(true); !safe(marks); {
 		if err := a.wait(ctx); err != nil {

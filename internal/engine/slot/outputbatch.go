@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// byKey is the partition of a record that goes where its key says.
+// byKey is the partition number of a record whose partition is chosen from its key.
 const byKey = -1
 
 // Upper bounds for the framing that a batch, a record and a header add to a message.
@@ -18,13 +18,12 @@ const (
 	originOverhead = 24
 )
 
-// outputBatch makes the columns of an OutputBatch. Its memory is used again for the next
-// one.
+// outputBatch builds the columns of an OutputBatch. Its memory is reused for the next batch.
 type outputBatch struct {
 	columns holdfastv1.OutputBatch
 	// bytes is an upper bound for the batch's size in a message.
 	bytes int
-	// room has the values of headers.
+	// room is the buffer for header values.
 	room    []byte
 	origins originColumns
 	// unstamped are the records that still need a timestamp.
@@ -58,8 +57,8 @@ func (b *outputBatch) add(r *sink.Record, topic uint32, size int) {
 	b.addHeaders(b.records()-1, r.Headers)
 }
 
-// stamp gives the present time to the records that have no timestamp. The clock is read once for a batch, because reading it costs a
-// quarter as much as the rest of a record's way.
+// stamp sets the current time on the records that have no timestamp. It reads the clock once per batch, because one read costs a
+// quarter as much as all other work for a record.
 func (b *outputBatch) stamp() {
 	if len(b.unstamped) == 0 {
 		return
@@ -71,7 +70,7 @@ func (b *outputBatch) stamp() {
 	b.unstamped = b.unstamped[:0]
 }
 
-// addRow is add for a record without headers.
+// addRow is like add, for a record without headers.
 func (b *outputBatch) addRow(key, value []byte, timestampMillis int64, topic uint32, partition int32, size int) {
 	c := &b.columns
 	n := len(c.KeyLengths)
@@ -86,7 +85,7 @@ func (b *outputBatch) addRow(key, value []byte, timestampMillis int64, topic uin
 	c.Partitions = sparse(c.Partitions, n, partition, byKey)
 }
 
-// cell returns the length of a column's cell, one too high so that 0 is left for null.
+// cell returns the encoded length of a cell: its length plus one, or 0 for null.
 func cell(v []byte) uint32 {
 	if v == nil {
 		return 0
@@ -94,7 +93,7 @@ func cell(v []byte) uint32 {
 	return uint32(len(v)) + 1
 }
 
-// sparse adds the n-th value of a column that is left out while all are the usual one.
+// sparse appends the n-th value to a column that is omitted as long as all its values equal usual.
 func sparse[T comparable](column []T, n int, v, usual T) []T {
 	if len(column) == 0 && v == usual {
 		return column
@@ -125,7 +124,7 @@ func (b *outputBatch) addHeaders(record int, headers []sink.Header) {
 	}
 }
 
-// again makes a list one longer, with the message that was there before if there was one.
+// again extends a list by one element, and reuses the message that was previously at that index, if any.
 func again[T any](list *[]*T) *T {
 	n := len(*list)
 	if n < cap(*list) {

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Answers that come within soon let batches for other subtasks grow, and those after late make them smaller, both beyond the time
-// that the way to the node takes. A batch begins with leastBatch bytes.
+// Batches for other subtasks start at leastBatch bytes. They grow if an answer arrives within soon, and shrink if it takes longer
+// than late. Both times exclude the round trip to the node.
 const soon, late, leastBatch = 100 * time.Millisecond, 500 * time.Millisecond, 512
 
 // pace limits the size of a batch for other subtasks. Batches stay small until the receivers have proved quick, because an aligned cut
 // must wait for every record that is queued before a slow function (rule 14.3).
 type pace struct {
 	room int // bytes of a batch
-	// since is the output_seq from which on batches have this room, and full the newest of one that was full.
+	// since is the first output_seq that was sent with the current size limit. full is the output_seq of the newest full batch.
 	since, full uint64
 	sentAt      [64]time.Time // by output_seq
-	// way is the time of the quickest answer, late at most; 0: there was none yet.
+	// way is the time of the quickest answer, capped at late. It is 0 before the first answer.
 	way time.Duration
 }
 
@@ -27,7 +27,7 @@ func (p *pace) sent(seq uint64, full bool) {
 	}
 }
 
-// answered follows an answer to everything through a batch; sent is the newest one.
+// answered adjusts the size limit after all batches up to through have been answered. sent is the newest batch sent.
 func (p *pace) answered(through, sent uint64) {
 	if through < p.since || sent-through >= uint64(len(p.sentAt)) {
 		return

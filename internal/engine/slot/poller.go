@@ -12,10 +12,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// poller gets an attempt's records in a goroutine of its own, one batch ahead of the processing, so that a barrier never waits for the outside.
+// poller reads an attempt's records in a separate goroutine, one batch ahead of the processing, so that a barrier never waits for
+// an external system.
 type poller struct {
 	cancel context.CancelFunc
-	// Two batches go round between the channels.
+	// Two batches circulate between these channels.
 	full  chan *polled
 	empty chan *polled
 	// reader is nil if the records come from other subtasks.
@@ -32,7 +33,7 @@ type polled struct {
 	// input is the input_seq of records from other subtasks, and origins says where those records began.
 	input   uint64
 	origins origins
-	// watermark is set in place of records.
+	// watermark is set instead of records.
 	watermark *holdfastv1.Watermark
 }
 
@@ -68,7 +69,7 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 	a.slot.readers.Go(func() {
 		p.read(ctx)
 		p.memory.Close() // other readers may have to finish before the attempt does
-		<-ctx.Done()     // the source may be asked to commit until the attempt is over
+		<-ctx.Done()     // the source may be asked to commit until the attempt ends
 		p.reader.Close()
 	})
 	return p

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// peekEvery is how often samples are sent while a user peeks.
+// peekEvery is how often samples are sent while a user watches an operator's output.
 const peekEvery = 100 * time.Millisecond
 
 // Probe returns the collector of the attempt's metrics, times and samples.

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// slowBatch is when the results of a batch are wanted before its end.
+// slowBatch is the processing time after which a batch's results are released without waiting for the batch to end.
 const slowBatch = 100 * time.Millisecond
 
 // handlePolled processes one delivery of the poller.
@@ -62,8 +62,7 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	return nil
 }
 
-// sourceOpened learns where the splits without a start offset begin (rule 4.3), and which
-// topics they are of.
+// sourceOpened records where the splits without a start offset begin (rule 4.3), and which topics they belong to.
 func (a *attempt) sourceOpened(p *polled) error {
 	a.opened = a.poller.reader.OpenSource()
 	copy(a.read.positions, p.Ends)
@@ -71,7 +70,7 @@ func (a *attempt) sourceOpened(p *polled) error {
 	a.slot.session.progress.begin(a.id, a.opened.Connector(), a.read.splits)
 	a.slot.session.progress.reached(0, a.read.positions)
 	if a.assign.GetRestoredCheckpointId() != 0 {
-		// They are the positions of a decided checkpoint (rule 6.7).
+		// These are the positions of a completed checkpoint (rule 6.7).
 		a.opened.CommitForDisplay(a.read.positions)
 	}
 	return a.cutAwaited()
@@ -100,8 +99,8 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 		}
 		a.runs.fetched(a.gets.lastID != asked)
 		if a.slow.Load() {
-			// The wait has consumed the timer's call for attention. Without a new call, the results of a slow batch would wait for its
-			// end.
+			// The wait has cleared the attention flag that the timer set. Set it again, or the results of a slow batch would wait
+			// until the batch ends.
 			a.slot.inbox.poke()
 		}
 		took := time.Duration(0)
@@ -123,7 +122,7 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 	return nil
 }
 
-// collect returns where the run ends.
+// collect runs the first step for the records that start at index from, and returns the end index of the run.
 func (a *attempt) collect(b *source.Batch, from int) (int, error) {
 	a.task.Reset()
 	size := a.runs.next()
@@ -153,7 +152,7 @@ func (a *attempt) collect(b *source.Batch, from int) (int, error) {
 	return from + n, nil
 }
 
-// process ends records from i on, of the run that began at from, and returns the next one.
+// process completes records of the run that began at index from, starting with record i. It returns the index of the next record.
 func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	a.userCode, a.inRecords = true, true
 	n, err := a.task.Process(i - from)
@@ -194,12 +193,13 @@ func (a *attempt) full() bool {
 	return a.flusher.full() || a.published.full() && !a.delaysCut()
 }
 
-// mayGoOn reports whether there is nothing to do before the next record. It costs some loads, and repeats full to save a call.
+// mayGoOn reports whether the next record can be processed without any other work first. It costs a few loads, and inlines the
+// checks of full to save a call.
 func (a *attempt) mayGoOn() bool {
 	return !a.slot.inbox.attention.Load() && !a.flusher.full() && (!a.published.full() || a.delaysCut()) && !a.barriers.halts()
 }
 
-// betweenRecords returns where a cut may be made.
+// betweenRecords does the work that is due between two records, where a cut may be made.
 func (a *attempt) betweenRecords(ctx context.Context) error {
 	if a.mayGoOn() {
 		return nil

@@ -11,39 +11,37 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Program makes the user code of attempts.
+// Program creates the user code for each attempt.
 type Program interface {
-	// NewTask makes and opens the operators of one attempt.
+	// NewTask creates and opens the operators of one attempt.
 	NewTask(rt *Runtime) (Task, error)
 }
 
 // Task is the user code of one attempt. All calls come from one goroutine.
 //
-// Records are handled in two steps, so that all keys of a batch are asked for
-// at once: Collect runs everything up to the first keyed operators and notes
-// the keys, Process does the rest, record by record. A checkpoint's cut lies
-// between two calls of Process, so Collect must change no state and write no
-// output.
+// Records are handled in two steps, so that all keys of a batch can be fetched in one request. Collect runs everything up to the
+// first keyed operators and notes the keys. Process does the rest, record by record. A checkpoint's cut lies between two calls of
+// Process, so Collect must not change state or write output.
 type Task interface {
-	// Collect begins the records of a run, and returns how many: all, or at least one where
-	// Runtime.Attention is asked for.
+	// Collect runs the first step for the records of a run, and returns how many it has collected. If Runtime.Attention returns
+	// true, it may stop early, after at least one record.
 	Collect(run *Run) (int, error)
 	// LookUp finds the entries of all collected keys. It is called after the last Collect of a run.
 	LookUp() error
-	// Process ends the n-th record, or more from it on as long as Runtime.MayGoOn, and returns
-	// which one is next.
+	// Process completes the n-th record, and may continue with later records while Runtime.MayGoOn returns true. It returns the
+	// index of the next record.
 	Process(n int) (next int, err error)
 	// Reset forgets the collected records.
 	Reset()
-	// Failing is the record of the run with which Collect, LookUp or Process has just failed, by an error or a panic, and
-	// the uid of the operator whose code it was.
+	// Failing returns the index of the record on which Collect, LookUp or Process has just failed or panicked, and the uid of the
+	// operator whose code failed.
 	Failing() (record int, operator string)
 	// Outputs returns the output that the task has written since the last call. The caller takes over the buffers.
 	Outputs() []*Output
 	// Snapshot returns the current operator state, and is called between two calls of Process. checkpoint is 0 at the end of the
 	// source. The result does not change afterwards.
 	Snapshot(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
-	// Close ends the user code, also after an error.
+	// Close closes the user code. It is also called after an error.
 	Close() error
 }
 
@@ -61,7 +59,7 @@ type Run struct {
 	origins  origins
 	// moved is set if the records come from other subtasks.
 	moved bool
-	// times are timestamps that the program has made, nil where it makes none.
+	// times holds the timestamps that the program has assigned. It is nil if the program assigns none.
 	times, timeRoom []int64
 	// revisions are the records of a source that the task has marked as revisions.
 	revisions map[int]bool
@@ -124,13 +122,13 @@ func (rt *Runtime) Attention() bool { return rt.a.slot.inbox.attention.Load() }
 // MayGoOn reports whether the next record may be processed, with nothing to be done before it.
 func (rt *Runtime) MayGoOn() bool { return rt.a.mayGoOn() }
 
-// InUserCode reports whether user code is running, to tell its panics from those of this package.
+// InUserCode reports whether user code is running, to distinguish its panics from panics in this package.
 func (rt *Runtime) InUserCode() bool { return rt.a.userCode }
 
 // LooksAtSizes reports whether lists and maps must be loaded before they grow, because one became too large in an earlier attempt.
 func (rt *Runtime) LooksAtSizes() bool { return rt.a.slot.cfg.LooksAtSizes.Load() }
 
-// Divides reports whether a list or map may be larger than a value; an element or entry may not.
+// Divides reports whether a list or map may exceed the size limit of a value. A single element or entry never may.
 func (rt *Runtime) Divides() bool { return rt.a.slot.limits.divides }
 
 // CountFailed counts a record that failed without ending the attempt.
@@ -152,7 +150,7 @@ func (rt *Runtime) EndedAttempts(i int) bool {
 	})
 }
 
-// Inputs returns the edges on which records of other subtasks come; none: the chain has a source.
+// Inputs returns the edges on which records arrive from other subtasks. It is empty if the chain has a source.
 func (rt *Runtime) Inputs() []*holdfastv1.EdgeId { return rt.a.assign.GetInputs() }
 
 // Outputs returns the edges on which records go to other subtasks.
@@ -161,7 +159,7 @@ func (rt *Runtime) Outputs() []*holdfastv1.EdgeId { return rt.a.assign.GetOutput
 // OperatorUID returns the uid of the first operator of the chain.
 func (rt *Runtime) OperatorUID() string { return rt.a.assign.GetOperatorUid() }
 
-// SubtaskIndex is from 0 to Parallelism-1.
+// SubtaskIndex returns the index of the subtask, from 0 to Parallelism-1.
 func (rt *Runtime) SubtaskIndex() int { return int(rt.a.assign.GetSubtaskIndex()) }
 
 // Parallelism returns the number of subtasks.
@@ -181,7 +179,7 @@ func (rt *Runtime) Reading() string {
 // CoPartitioned reports whether the key group of a record is its partition.
 func (rt *Runtime) CoPartitioned() bool { return rt.a.assign.GetCoPartitioned() }
 
-// EventTime reports whether event time goes through the job.
+// EventTime reports whether the job uses event time.
 func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
 
 // Partitions returns the number of partitions of a co-partitioned task's source.
@@ -197,7 +195,7 @@ func (rt *Runtime) KeyHashes() []source.KeyHash {
 	return h.KeyHashes()
 }
 
-// OneTopic reports whether all splits are of one topic.
+// OneTopic reports whether all splits belong to the same topic.
 func (rt *Runtime) OneTopic() bool {
 	return !slices.ContainsFunc(rt.a.read.splits, func(sp source.Split) bool { return sp.Topic != rt.a.read.splits[0].Topic })
 }
@@ -216,14 +214,14 @@ func (rt *Runtime) Table(operatorUID, stateName string) (*workingcopy.Table, err
 		stateName, operatorUID)
 }
 
-// HasState reports whether the job has a keyed state. It lacks one that is declared only_if_restored and was not restored.
+// HasState reports whether the job has a keyed state. The job lacks a state that is declared only_if_restored and was not restored.
 func (rt *Runtime) HasState(operatorUID, stateName string) bool {
 	return slices.ContainsFunc(rt.a.assign.GetStateIds(), func(id *holdfastv1.StateId) bool {
 		return id.GetOperatorUid() == operatorUID && id.GetStateName() == stateName
 	})
 }
 
-// OperatorState returns the content that an operator state begins with, nil for none.
+// OperatorState returns the initial content of an operator state, or nil if it has none.
 func (rt *Runtime) OperatorState(operatorUID, stateName string) (content []byte) {
 	for _, s := range rt.a.restored {
 		if s.GetOperatorUid() == operatorUID && s.GetStateName() == stateName {
@@ -233,8 +231,8 @@ func (rt *Runtime) OperatorState(operatorUID, stateName string) (content []byte)
 	return content
 }
 
-// Fetch waits until nothing is missing in the working copy any more. It may be
-// called from within Process, for keys that Collect could not know.
+// Fetch waits until all missing entries of the working copy are loaded. It may be called from within Process, for keys that Collect
+// could not know.
 func (rt *Runtime) Fetch() error {
 	rt.a.userCode = false
 	err := rt.a.fetchInRecord()
@@ -249,7 +247,7 @@ func (rt *Runtime) Fail(err error) {
 	}
 }
 
-// CheckKey compares a key with its limit.
+// CheckKey returns an error if a key exceeds the size limit.
 func (rt *Runtime) CheckKey(key []byte) error {
 	if limit := rt.a.slot.limits.key; len(key) > limit {
 		return tooLarge("key", len(key), limit)
@@ -260,7 +258,7 @@ func (rt *Runtime) CheckKey(key []byte) error {
 // timerRoom is by how many bytes a timer may exceed the longest key.
 const timerRoom = 1024
 
-// CheckTimer compares a timer, with its key and its name, with the limit.
+// CheckTimer returns an error if a timer, including its key and its name, exceeds the size limit.
 func (rt *Runtime) CheckTimer(t workingcopy.Timer) error {
 	if limit := rt.a.slot.limits.key + timerRoom; t.Size() > limit {
 		return tooLarge("timer", t.Size(), limit)
@@ -279,7 +277,7 @@ func (rt *Runtime) CheckPieced(n int) error {
 	return rt.CheckValueBytes(n)
 }
 
-// CheckValueBytes compares the size of a value with its limit.
+// CheckValueBytes returns an error if a value of n bytes exceeds the size limit.
 func (rt *Runtime) CheckValueBytes(n int) error {
 	if limit := rt.a.slot.limits.value; n > limit {
 		return tooLarge("value", n, limit)
@@ -295,8 +293,7 @@ func tooLarge(what string, n, limit int) error {
 // goroutine.
 func (rt *Runtime) Notify() { rt.a.slot.inbox.poke() }
 
-// Err returns why state can no longer be used: the attempt was taken away while user
-// code ran.
+// Err returns an error if state cannot be used any more, because the attempt was taken away while user code ran.
 func (rt *Runtime) Err() error { return rt.a.stopped }
 
 // Checkpoints reports whether the job takes checkpoints.
@@ -308,5 +305,6 @@ func (rt *Runtime) Restored() bool { return rt.a.assign.GetRestoredCheckpointId(
 // JobID returns the unique id of the job.
 func (rt *Runtime) JobID() string { return rt.a.slot.cfg.JobID }
 
-// LatestCompleted returns the checkpoint that the attempt began from, or a newer one that was completed then; 0 for none.
+// LatestCompleted returns the newest checkpoint that was complete when the attempt began, or 0 if there was none. It may be newer
+// than the checkpoint that the attempt restored.
 func (rt *Runtime) LatestCompleted() uint64 { return rt.a.assign.GetLatestCompletedId() }

@@ -9,21 +9,21 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// progress is how far the attempt of a slot has read its source, for heartbeats: they go on while user code is stuck, and
-// say then how much waits for it.
+// progress records how far a slot's attempt has read its source, for heartbeats. Heartbeats continue while user code is stuck, and
+// then show how much input is waiting.
 type progress struct {
 	mu        sync.Mutex
 	attempt   uint64 // 0: there is none
 	records   uint64
 	positions []source.Position
-	reader    source.HighWatermarker // nil: the source does not know where its splits end
+	reader    source.HighWatermarker // nil if the source does not know where its splits end
 	splits    []source.Split
-	inHand    *holdfastv1.RecordPlace // nil: there is none, or the host need not know it
+	inHand    *holdfastv1.RecordPlace // the current record; nil if there is none, or if the host does not need it
 	times     taskTimes
 	totals    []*holdfastv1.OperatorTotals
 	// failed counts records that failed and did not end the attempt.
 	failed atomic.Uint64
-	// late counts records that came after everything that they belong to was closed.
+	// late counts records that arrived after all their windows had closed.
 	late atomic.Uint64
 }
 
@@ -45,7 +45,7 @@ func (p *progress) reached(records uint64, positions []source.Position) {
 	p.records, p.positions = records, append(p.positions[:0], positions...)
 }
 
-// counted takes the newest totals.
+// counted stores the newest totals.
 func (p *progress) counted(totals []*holdfastv1.OperatorTotals) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,7 +59,7 @@ func (p *progress) end() {
 	p.attempt, p.reader, p.inHand = 0, nil, nil
 }
 
-// report is nil while there is no attempt.
+// report returns the progress for a heartbeat, or nil while there is no attempt.
 func (p *progress) report() *holdfastv1.SourceProgress {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 type published struct {
 	limits  *limits
 	outputs []*SinkOutput
-	// sent and kept are the output_seq of the newest batch that was sent, and of the
-	// newest that the host keeps.
+	// sent is the output_seq of the newest batch sent, and kept is the output_seq of the newest batch that the host has
+	// acknowledged.
 	sent, kept uint64
 	// sentAt is when all output was last sent.
 	sentAt time.Time
@@ -33,7 +33,7 @@ func (a *attempt) sendSoon() {
 	}
 }
 
-// acknowledge takes a SinkAck (rule 12.3).
+// acknowledge handles a SinkAck (rule 12.3).
 func (p *published) acknowledge(through uint64) error {
 	if through > p.sent {
 		return internalFailure(fmt.Errorf("the host acknowledged output %d, but %d was the last one sent", through, p.sent))

@@ -25,7 +25,7 @@ type reader struct {
 	gen            uint64
 	welcomed       bool
 	sessionTimeout time.Duration
-	// assigning is an assignment whose operator state is still coming.
+	// assigning is an assignment whose operator state has not fully arrived.
 	assigning *assigning
 	// inputs is the queue of the newest assignment.
 	inputs *inputs
@@ -50,8 +50,7 @@ func (r *reader) read(ctx context.Context) error {
 	}
 }
 
-// handle returns true after the last message, an error where the stream is to
-// be followed by another one.
+// handle handles one message from the host. It returns true after the last message, and an error if a new stream must be opened.
 func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool, error) {
 	if w, ok := msg.GetMessage().(*holdfastv1.HostMessage_Welcome); ok {
 		if !r.welcomed {
@@ -101,7 +100,7 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 	return false, nil
 }
 
-// moveTimeout is how long a connection to the node to go to may take. Meanwhile the stream goes on.
+// moveTimeout limits the time to connect to the node that a slot is asked to move to. The current stream continues meanwhile.
 const moveTimeout = 5 * time.Second
 
 // move switches to another node as soon as it can connect to that node, and otherwise stays. Behind a proxy or NAT, only some nodes
@@ -124,8 +123,8 @@ func (r *reader) move(ctx context.Context, address string) {
 	r.leave(goAway{address})
 }
 
-// handleAttempt follows which attempt the slot holds, so that a Hello.resume
-// names the right one while user code runs, and passes the message on.
+// handleAttempt tracks which attempt the slot holds, and passes the message on. This lets Hello.resume name the right attempt even
+// while user code is running.
 func (r *reader) handleAttempt(msg *holdfastv1.HostMessage) error {
 	s := r.session
 	switch m := msg.GetMessage().(type) {
@@ -172,7 +171,7 @@ func (r *reader) handleAttempt(msg *holdfastv1.HostMessage) error {
 	return nil
 }
 
-// fenced is rule 7.3.
+// fenced handles a Fenced message (rule 7.3).
 func (r *reader) fenced(msg *holdfastv1.HostMessage, f *holdfastv1.Fenced) error {
 	held := r.session.heldAttempt()
 	switch {
@@ -212,7 +211,7 @@ func (r *reader) welcome(ctx context.Context, w *holdfastv1.Welcome) {
 	}
 }
 
-// heartbeat sends from a goroutine that user code cannot block (rule 3.3).
+// heartbeat sends heartbeats from a goroutine that user code cannot block (rule 3.3).
 func (s *session) heartbeat(ctx context.Context, gen uint64, every time.Duration) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()

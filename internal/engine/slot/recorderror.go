@@ -18,7 +18,7 @@ const (
 	maxWhyBytes = 2000
 )
 
-// RecordError is a failure of user code, and the record with which it came up.
+// RecordError is a failure of user code, together with the record that caused it.
 type RecordError struct {
 	Record source.Record
 	// Operator is the uid of the operator whose code failed.
@@ -26,18 +26,20 @@ type RecordError struct {
 	Err      error
 	// Stack is the stack of a panic, or empty.
 	Stack string
-	// Unit is window, pair or timer where that has failed, and not a whole record. Where names it for people, and Record is its dead letter.
+	// Unit is "window", "pair" or "timer" if such a unit has failed instead of a whole record. Where then describes the unit for
+	// messages, and Record is its dead letter.
 	Unit, Where string
-	// Origin is the record of a source that it is, or comes from.
+	// Origin identifies the source record that the failed record is, or derives from.
 	Origin Origin
-	// moved is set for a record of another subtask, unless Record is the original. Decoded is then its value.
+	// moved is set for a record from another subtask, unless Record holds the original source record. If moved is set, Decoded is
+	// the record's value.
 	moved               *moved
 	Decoded, decodedKey any
-	// onEdge is set for any record of another subtask.
+	// onEdge is set for any record from another subtask.
 	onEdge bool
 }
 
-// moved is a record of another subtask, for people.
+// moved describes a record from another subtask for error messages.
 type moved struct{ from, key, value string }
 
 // RecordError wraps an error of user code with record i of the run; a negative i means that the record is unknown. A record from another
@@ -75,7 +77,7 @@ func (rt *Runtime) ShowOriginals(original func(source.Record) source.Record) {
 	rt.a.original = original
 }
 
-// ShownValue returns the beginning of a key or a value, for people.
+// ShownValue returns the beginning of a key or a value, formatted for display.
 func ShownValue(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -88,7 +90,7 @@ func ShownValue(v any) string {
 	return bounded(fmt.Sprintf("%+v", v), shownBytes)
 }
 
-// Error names the place of the record and shows a piece of it.
+// Error returns a message with the record's position and the beginning of its content.
 func (e *RecordError) Error() string {
 	if e.Unit != "" {
 		where := e.Where
@@ -142,8 +144,8 @@ func (e *RecordError) Metadata() map[string]string {
 	return m
 }
 
-// blame names the record and the operator of a failure of user code. One that says so already, or that is not of a record,
-// stays as it is.
+// blame adds the record and the operator to a failure of user code. An error that already names them, or that no record has caused,
+// is returned unchanged.
 func (a *attempt) blame(err error, stack string) error {
 	var f *failure
 	var known *RecordError
@@ -172,7 +174,7 @@ func bounded(text string, limit int) string {
 	return strings.ToValidUTF8(text, "?")
 }
 
-// shown returns the beginning of a value, in characters that can be printed.
+// shown returns the beginning of a value in printable characters.
 func shown(value []byte) string {
 	if value == nil {
 		return "null"
@@ -225,7 +227,7 @@ func (p Panic) StackTrace() string { return p.Stack }
 // Error implements error.
 func (p Panic) Error() string { return fmt.Sprintf("panic: %v", p.Value) }
 
-// Unwrap returns the error that the panic was called with, if it was one.
+// Unwrap returns the value of the panic if it is an error.
 func (p Panic) Unwrap() error {
 	err, _ := p.Value.(error)
 	return err

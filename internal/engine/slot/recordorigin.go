@@ -24,14 +24,14 @@ type Origin struct {
 type Label struct {
 	// Stamp is nil unless the value can be withdrawn.
 	Stamp *stamp.Stamp
-	// Revision is set if an earlier result may have been passed on in the place of this one.
+	// Revision is set if this result may replace an earlier result that was already emitted.
 	Revision bool
 }
 
 // Revised is the label of a revision that cannot be withdrawn.
 var Revised = &Label{Revision: true}
 
-// Plain overrides a label with none.
+// Plain is the empty label. It is used to override another label.
 var Plain = &Label{}
 
 // GetStamp returns the stamp, or nil. The label may be nil.
@@ -53,10 +53,10 @@ func (l *Label) Unstamped() *Label {
 	return Plain
 }
 
-// countsRows, as the partition of a file, says that offsets count its rows and not its lines.
+// countsRows is the partition number of a file whose offsets count rows instead of lines.
 const countsRows = 1
 
-// String names it for people.
+// String describes the origin for messages.
 func (o Origin) String() string {
 	switch isFile := strings.Contains(o.Split.GetTopic(), "://"); {
 	case o.Split == nil:
@@ -69,7 +69,7 @@ func (o Origin) String() string {
 	return fmt.Sprintf("%s[%d] offset %d", o.Split.GetTopic(), o.Split.GetPartition(), o.Offset)
 }
 
-// place names it, nil if it is not known.
+// place returns the origin as a protocol message, or nil if the origin is unknown.
 func (o Origin) place() *holdfastv1.RecordPlace {
 	if o.Split == nil {
 		return nil
@@ -80,8 +80,8 @@ func (o Origin) place() *holdfastv1.RecordPlace {
 // origins are the splits that records of a batch come from.
 type origins struct {
 	splits []*holdfastv1.Origin
-	// of has an index into them for each record of other subtasks. Empty: all are of the first. known is false where their sender says
-	// nothing.
+	// of holds an index into the splits for each record from another subtask. If it is empty, all records come from the first
+	// split. known is false if the sender gave no origins.
 	of    []uint32
 	known bool
 	// labels has the label of each split, or is nil if none has one. withdrawals is set if any record is a withdrawal.
@@ -89,7 +89,7 @@ type origins struct {
 	withdrawals bool
 }
 
-// originSplits returns the splits of a source as records that it sends to other subtasks name them.
+// originSplits converts the splits of a source into the origins that records carry to other subtasks.
 func originSplits(operatorUID string, splits []source.Split) (out []*holdfastv1.Origin) {
 	for _, sp := range splits {
 		out = append(out, &holdfastv1.Origin{OperatorUid: operatorUID, Topic: sp.Topic, Partition: sp.Partition})
@@ -190,7 +190,7 @@ func (r *Run) MarkRevision(i int) {
 	r.revisions[i] = true
 }
 
-// labelSplit stands for Origin.Label in a batch.
+// labelSplit is the placeholder split in a batch for a record whose Origin has a Label.
 var labelSplit = &holdfastv1.Origin{}
 
 // splitKey names a split of a source, or a label.
@@ -204,9 +204,9 @@ func (o Origin) key() splitKey {
 	return splitKey{o.Split.GetOperatorUid(), o.Split.GetTopic(), o.Split.GetPartition(), o.Label}
 }
 
-// originColumns make the columns of a batch that say where its records come from.
+// originColumns builds the columns of a batch that say where its records come from.
 type originColumns struct {
-	// newest is the split of the record before, at its index in the batch.
+	// newest is the split of the previous record, and at is that split's index in the batch.
 	newest *holdfastv1.Origin
 	at     uint32
 	places map[splitKey]uint32
@@ -224,7 +224,7 @@ func (b *outputBatch) addOrigin(o Origin) {
 			return // as all before it
 		}
 		if n > 0 {
-			b.originAt(Origin{}) // those before it have none
+			b.originAt(Origin{}) // the earlier records have no origin
 			for range n {
 				c.RecordOffsets = append(c.RecordOffsets, 0)
 			}

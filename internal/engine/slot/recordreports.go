@@ -8,10 +8,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// reportsFor is how long an attempt says which record it takes, at least: those before it came less far.
+// reportsFor is the minimum time for which an attempt reports each record before processing it. The earlier attempts crashed sooner
+// than that.
 const reportsFor = time.Minute
 
-// recordReports tells the host each record before it is processed, to find one that kills the process.
+// recordReports announces each record to the host before it is processed, to find a record that crashes the process.
 type recordReports struct {
 	a *attempt
 	// on is set while records are reported, and covered once a checkpoint of the attempt has completed.
@@ -21,8 +22,8 @@ type recordReports struct {
 	began time.Time
 }
 
-// announce says which record comes next, and waits until the host has heard it: the process may not survive the record
-// (rule 8.5). Of one that comes from no single record of a source there is nothing to say.
+// announce reports the next record, and waits until the host has received the report, because the process may not survive that
+// record (rule 8.5). It reports nothing for a record that does not come from a single source record.
 func (r *recordReports) announce(ctx context.Context, b *source.Batch, i int) error {
 	if r.enough() {
 		return nil
@@ -47,7 +48,7 @@ func (r *recordReports) announce(ctx context.Context, b *source.Batch, i int) er
 	}
 }
 
-// enough ends the reports once a checkpoint of the attempt has completed and it has lived for a while.
+// enough ends the reports once the attempt has completed a checkpoint and has run for reportsFor.
 func (r *recordReports) enough() bool {
 	if r.covered && time.Since(r.began) >= r.a.slot.reportsFor {
 		r.on = false
@@ -57,9 +58,9 @@ func (r *recordReports) enough() bool {
 	return !r.on
 }
 
-// beat sends a heartbeat and returns its sequence, which rises over all streams of the slot.
+// beat sends a heartbeat and returns its sequence number, which increases across all streams of the slot.
 func (s *session) beat(gen uint64) uint64 {
-	s.beatMu.Lock() // the last one sent has the record in hand
+	s.beatMu.Lock() // so that the last heartbeat sent names the current record
 	defer s.beatMu.Unlock()
 	s.beats++
 	h := &holdfastv1.Heartbeat{Sequence: s.beats, Source: s.progress.report(), InHand: s.progress.taken()}
@@ -68,7 +69,7 @@ func (s *session) beat(gen uint64) uint64 {
 	return s.beats
 }
 
-// take notes the current record, nil for none.
+// take sets the current record, or clears it if r is nil.
 func (p *progress) take(r *holdfastv1.RecordPlace) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -2,18 +2,18 @@ package slot
 
 import "time"
 
-// A run is the records that are collected before they are processed. It is short, so that their state is still in the processor's
+// A run is a group of records that are collected before they are processed. It is short, so that their state stays in the CPU
 // cache. If runs have to wait for missing keys, they grow up to longRun, so that one Get fetches more keys.
 const (
 	shortRun = 512
 	longRun  = 4096
 )
 
-// runTime is about how long a run may take that a function takes at once: it holds up checkpoints that long.
+// runTime is the target duration of a run that a function processes in one call, because that call delays checkpoints.
 const runTime = 100 * time.Millisecond
 
-// Where runs cost round trips, they may take tripsShare times as long as one of a single record, up to longestRun. Else a program that is far
-// away would get its records one by one.
+// If runs cost round trips, a run may take tripsShare times as long as a run of a single record, up to longestRun. Otherwise a
+// distant program would get its records one by one.
 const tripsShare, longestRun = 10, time.Second
 
 // TakesRuns declares that a function of the task takes all records of a run at once. Runs then start short, and grow once they prove to be
@@ -32,14 +32,15 @@ func (rt *Runtime) OverlapsRecords(n int) { rt.a.runs.overlap = max(rt.a.runs.ov
 // runLength chooses how many records the next run has.
 type runLength struct {
 	memory *memoryShare
-	// records follows the misses of the working copy. most bounds it for a task that takes a whole run at once, and is 0 for others.
+	// records is the run length that the misses of the working copy suggest. most is an upper limit for a task that processes a
+	// whole run at once, and is 0 for other tasks.
 	records, most int
 	// costsTrips is set if each run costs round trips, and tripsTime is how long a run may take for that reason.
 	costsTrips bool
 	tripsTime  time.Duration
 	// long is set by PrefersLongRuns.
 	long bool
-	// overlap is set by OverlapsRecords. Only memory keeps runs shorter.
+	// overlap is set by OverlapsRecords. Runs are shorter than overlap only if memory is short.
 	overlap int
 }
 
@@ -62,7 +63,7 @@ func (r *runLength) fetched(asked bool) {
 	}
 }
 
-// adapt makes the next run longer or shorter, after one that took so long.
+// adapt adjusts the length of the next run, given the length and the duration of the last run.
 func (r *runLength) adapt(records int, took time.Duration) {
 	if r.costsTrips && records == 1 {
 		r.tripsTime = min(tripsShare*took, longestRun)

@@ -27,11 +27,11 @@ const (
 	logEvery = 10 * time.Second
 )
 
-// errAgain ends a stream that is to be followed by another one at once.
+// errAgain ends a stream that should be reopened immediately.
 var errAgain = errors.New("the stream must be opened again")
 
-// session opens streams, one after the other, and reads them. The processing
-// goroutine sends through it, and names the stream that it means.
+// session opens streams one after another, and reads them. The processing goroutine sends through the session, and says which
+// stream each message is for.
 type session struct {
 	cfg        Config
 	instanceID string
@@ -62,7 +62,7 @@ type session struct {
 	// bound is set if the attempt ends with its stream (rule 12.4).
 	bound bool
 
-	// The following fields belong to the goroutine of run.
+	// The following fields belong to the goroutine that calls run.
 	next     int // of the address list
 	step     int // to the one after it
 	failures int // streams in a row that ended before an echo or a FlushAck
@@ -100,7 +100,7 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
-// goAway is an errAgain that may name the node to go to.
+// goAway is an errAgain that may name the node to connect to next.
 type goAway struct{ address string }
 
 // Error implements error.
@@ -117,8 +117,8 @@ func (s *session) logFailure(address string, err error) {
 	s.log.Warn("no stream, trying again", "address", address, "error", err)
 }
 
-// backOff waits once every address has failed; the first break of a stream that
-// had an echo is followed up at once (rule 3.5).
+// backOff waits once every address has failed. It does not wait after the first failure of a stream that had received a heartbeat
+// echo (rule 3.5).
 func (s *session) backOff(ctx context.Context) {
 	s.failures++
 	rounds := s.failures - s.cfg.Addresses.Len() - 1
@@ -134,7 +134,7 @@ func pauseAfterRound(ctx context.Context, earlierRounds int) {
 	_ = backoff.Sleep(ctx, delay) // callers check ctx before they connect
 }
 
-// connect runs one stream to its end. Nil: there is nothing more to do.
+// connect opens one stream and runs it until it ends. It returns nil if no further stream is needed.
 func (s *session) connect(ctx context.Context, address string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -146,8 +146,7 @@ func (s *session) connect(ctx context.Context, address string) error {
 		return fmt.Errorf("dial %s: %w", address, err)
 	}
 	defer conn.Close()
-	// The watchdog ends the stream where no answer comes; it is set anew by
-	// Welcome and by each echo (rule 3.3).
+	// The watchdog ends the stream if the host stops answering. Welcome and each heartbeat echo reset it (rule 3.3).
 	watchdog := time.AfterFunc(defaultSessionTimeout, func() {
 		cancel(errors.New("the node does not answer"))
 	})
@@ -250,7 +249,7 @@ func (s *session) hold(attempt, token uint64, bound bool) {
 	s.attempt, s.token, s.bound = attempt, token, bound
 }
 
-// giveUp ends an attempt that is bound to the stream which is gone.
+// giveUp ends an attempt that was bound to the stream that has just ended.
 func (s *session) giveUp() {
 	s.mu.Lock()
 	lost := s.attempt != 0 && s.bound
@@ -263,8 +262,7 @@ func (s *session) giveUp() {
 	}
 }
 
-// holdsToken reports whether a message down is about the attempt that is held now
-// (rule 3.8).
+// holdsToken reports whether a token from the host belongs to the attempt that the slot currently holds (rule 3.8).
 func (s *session) holdsToken(token uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

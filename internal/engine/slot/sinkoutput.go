@@ -21,13 +21,13 @@ const outputBytes, edgeBytes = 256 << 10, 512 << 10
 // goroutine of its user code.
 type SinkOutput struct {
 	a *attempt
-	// name is for people.
+	// name describes the output in error messages.
 	name   string
 	topics []string
 	batch  outputBatch
-	// room is how many bytes the batch may have before it goes.
+	// room is the size in bytes at which the batch is sent.
 	room int
-	// message is used again: gRPC has its bytes when Send returns.
+	// message is reused, because gRPC has serialized it when Send returns.
 	message *holdfastv1.OperatorMessage
 	output  *holdfastv1.SinkOutput
 	// While holds is set, held collects the output of a record that may still be undone; see Runtime.Begin.
@@ -108,7 +108,7 @@ func (o *SinkOutput) makeRoom(size int) {
 	}
 }
 
-// added sends a batch that is full.
+// added sends the batch if it is full.
 func (o *SinkOutput) added() error {
 	if o.output.GetEdgeId() != 0 {
 		o.batch.addOrigin(o.origin)
@@ -162,7 +162,8 @@ func (o *SinkOutput) nextRoom() int {
 	return min(o.a.published.pace.room, o.mostRoom())
 }
 
-// isFull reports whether a batch of this size is to be sent. If one record's output exceeds the window, it goes in few large batches.
+// isFull reports whether a batch of this size is to be sent. If one record's output exceeds the window, it is sent in a few large
+// batches.
 func (o *SinkOutput) isFull(bytes int) bool {
 	if bytes < o.room {
 		return false

@@ -1,12 +1,9 @@
-// Package slot is the client's side of one stream of OperatorService.Run: a
-// slot opens the stream, keeps it, runs at most one attempt of a subtask on it,
-// and goes on with that attempt over broken streams. docs/protocol.md is its
-// specification; comments name its rules by number.
+// Package slot implements the client side of one stream of OperatorService.Run. A slot opens the stream, keeps it alive, runs at
+// most one attempt of a subtask on it, and resumes that attempt when the stream breaks. docs/protocol.md is the specification, and
+// comments cite its rules by number.
 //
-// A slot has one goroutine that owns everything of the attempt (this is where
-// user code runs), one that opens streams and reads, one that sends heartbeats,
-// and one that polls the source. They meet in an inbox and in a session that
-// knows which stream is current.
+// A slot has four goroutines. One owns the attempt and runs user code, one opens and reads streams, one sends heartbeats, and one
+// polls the source. They communicate through an inbox, and through a session that knows which stream is current.
 package slot
 
 import (
@@ -35,25 +32,25 @@ type Config struct {
 	ProcessID    string
 	ClientName   string
 	Version      string
-	// TaskSlots is how many slots the process has, 0 for as many as the job needs.
+	// TaskSlots is the number of slots in the process. If it is 0, the process has as many as the job needs.
 	TaskSlots uint32
 	// Release is set for a program that attaches to another program's job.
 	Release string
-	// Process describes the process for people, and LogLines has its lines for the host. Either may be nil.
+	// Process describes the process for display, and LogLines buffers its log lines for the host. Either may be nil.
 	Process  *holdfastv1.Process
 	LogLines *probe.Log
-	// Sources by operator uid.
+	// Sources maps operator uids to sources.
 	Sources map[string]source.Source
 	Program Program
 	Logger  *slog.Logger
 	// Busy counts the slots of the process that have an attempt.
 	Busy *atomic.Int32
-	// LooksAtSizes is set once a flush of the job was refused for a value that is too large, and the record that made it so is
+	// LooksAtSizes is set once the host has rejected a flush because a value was too large, and the record that caused it is
 	// unknown.
 	LooksAtSizes *atomic.Bool
-	// Began and Failed are called for each attempt that does.
+	// Began is called when an attempt begins, and Failed when an attempt fails.
 	Began, Failed func()
-	// WorkingCopyBytes is where clean entries begin to be evicted.
+	// WorkingCopyBytes is the size of the working copy above which clean entries are evicted.
 	WorkingCopyBytes int
 	// Memory is the budget of the node in which the slot runs; nil outside a node.
 	Memory *budget.Budget
@@ -63,7 +60,7 @@ type Config struct {
 	DirtyBytes int
 	// FlushDelay is how old the oldest unflushed change may get.
 	FlushDelay time.Duration
-	// BatchRecords is the most that one poll takes.
+	// BatchRecords is the maximum number of records in one poll.
 	BatchRecords int
 	// Convoy is shared by the slots of a process. It may be nil.
 	Convoy *reading.Convoy
@@ -101,13 +98,14 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// ErrStuck means that user code does not return although its attempt has ended. Its goroutine stays, and ends when it does.
+// ErrStuck means that user code has not returned although its attempt has ended. Its goroutine keeps running until that code
+// returns.
 var ErrStuck = errors.New("user code has not returned although its attempt has ended")
 
-// errGoexit means that user code has ended the goroutine of the slot, and of the job with it.
+// errGoexit means that user code has terminated the slot's goroutine, which also ends the job.
 var errGoexit = errors.New("a function has ended its goroutine, for example by runtime.Goexit or a test's FailNow: return an error instead")
 
-// Slot is one slot. Run is called once.
+// Slot runs one stream and at most one attempt at a time. Call Run only once.
 type Slot struct {
 	cfg     Config
 	log     *slog.Logger
@@ -115,14 +113,14 @@ type Slot struct {
 	session *session
 	// drainWithin is how long the slot waits for its pending flushes and output when the process shuts down.
 	drainWithin time.Duration
-	// reportsFor is how long an attempt says which record it takes, at least.
+	// reportsFor is the minimum time for which an attempt reports each record before processing it.
 	reportsFor time.Duration
 
 	// The following fields belong to the goroutine of Run.
 	limits limits
 	// queue has the events that were taken from the inbox, but are not handled yet.
 	queue []event
-	// next is an assignment that waits until the attempt before it is gone.
+	// next is an assignment that waits until the previous attempt has ended.
 	next *assignment
 	// lastFailed and lastFinished are the last attempts that failed and finished. They answer a resume that arrives after the end of
 	// its attempt.
@@ -157,7 +155,7 @@ func New(cfg Config) *Slot {
 	return s
 }
 
-// RandomID is 32 random hexadecimal digits.
+// RandomID returns 32 random hexadecimal digits.
 func RandomID() string {
 	var b [16]byte
 	rand.Read(b[:])
@@ -169,7 +167,7 @@ func RandomID() string {
 //
 // # Errors
 //
-// ErrStuck: another slot is to take the place of this one.
+// If Run returns ErrStuck, the caller must replace this slot with a new one.
 func (s *Slot) Run(ctx context.Context) (*holdfastv1.JobEnded, error) {
 	stop := context.AfterFunc(ctx, s.inbox.poke)
 	defer stop()
@@ -201,7 +199,7 @@ func (s *Slot) Run(ctx context.Context) (*holdfastv1.JobEnded, error) {
 	cancel()
 	<-closed
 	if stuck {
-		return nil, ErrStuck // all else still belongs to the other goroutine
+		return nil, ErrStuck // the other goroutine still owns everything else
 	}
 	s.waitForReaders()
 	switch {

@@ -18,7 +18,7 @@ type sourceState struct {
 	// kept is set if the attempt has such a source.
 	kept     bool
 	elements [][]byte
-	// inBatch is set while a batch is processed. The state fits no place between its records, so a cut has to wait.
+	// inBatch is set while a batch is being processed. The source's state is valid only between batches, so a cut has to wait.
 	inBatch bool
 }
 
@@ -48,7 +48,7 @@ func (a *attempt) mayCut() bool { return !a.read.unresolved && !a.source.inBatch
 // delaysCut reports whether a checkpoint waits for the end of the current batch.
 func (a *attempt) delaysCut() bool { return a.source.inBatch && a.barriers.at(awaitsCut) != nil }
 
-// beginSourceBatch comes before the first record of a batch.
+// beginSourceBatch is called before the first record of a batch.
 func (a *attempt) beginSourceBatch(b *source.Batch) {
 	a.source.inBatch = a.source.kept
 	if b.Len() > 0 {

@@ -12,7 +12,7 @@ import (
 // timesEvery is how often a source reports its timestamps.
 const timesEvery = 100 * time.Millisecond
 
-// sourceTimes is how far the splits of a source have come in time.
+// sourceTimes tracks the event-time progress of a source's splits.
 type sourceTimes struct {
 	a      *attempt
 	splits []splitTime
@@ -23,21 +23,22 @@ type sourceTimes struct {
 	watched bool
 	// own is set if the program assigns the timestamps.
 	own bool
-	// starvedAt is since when, of a table that does not know its end.
+	// starvedAt is when the source last ran out of records. It is used for a table that does not know where it ends.
 	starvedAt time.Time
 	// loads is set for the source of a table. It reports no timestamps until each split has been read to its end, so that the join
 	// waits.
 	loads bool
-	// holds is set if the records have no order. They then move time only at the end of the source, or of a listing.
+	// holds is set if the records are not ordered by time. They then advance the watermark only at the end of the source or of a
+	// listing.
 	holds   bool
 	listing source.Listing
 	// paused is set while the source is too far ahead of its alignment group (rule 15.7).
 	paused bool
-	// ahead is of a source that follows a sink.
+	// ahead is used by a source that reads the output of a sink of the same job.
 	ahead timesAhead
 }
 
-// tableSilence is how long nothing must come of a table that does not know its end, until it counts as read.
+// tableSilence is how long a table that does not know its end must deliver no records before it counts as fully read.
 const tableSilence = time.Second
 
 // LoadsTable declares that the source is a table. Call it while the task is being made.
@@ -50,15 +51,16 @@ type splitTime struct {
 	told bool
 	// maxOrigin is the record with the highest timestamp.
 	maxOrigin Origin
-	// Of a table: loadUntil is where the split ended when that was first known, -1 before. wasAtEnd is set once it has been read that far.
+	// These fields apply to a table. loadUntil is the split's end offset when that first became known, and -1 until then. wasAtEnd
+	// is set once the split has been read that far.
 	loadUntil int64
 	wasAtEnd  bool
 }
 
 // splitProgress is a split's part of SourceTimes.
 type splitProgress struct {
-	// max is the highest timestamp that was processed, noTime if there was none. In shown, timestamps that were ahead of the clock count as
-	// the moment when they were read.
+	// max is the highest timestamp processed, or noTime if there was none. shown is the same, except that a timestamp ahead of the
+	// clock counts as the time at which it was read.
 	max, shown               int64
 	atEnd, unordered, vacant bool
 }
@@ -72,8 +74,8 @@ func (s *sourceTimes) grow(n int) {
 	}
 }
 
-// follow gives all splits the time of one. A subtask reads the files of all its splits as one sequence, and a split that happens to
-// get no file must not hold back time.
+// follow copies the time of one split to all splits. A subtask reads the files of all its splits as one sequence, and a split that
+// happens to get no file must not hold back the watermark.
 func (s *sourceTimes) follow(split int) {
 	for i := range s.splits {
 		to, from := &s.splits[i], &s.splits[split]
@@ -81,7 +83,8 @@ func (s *sourceTimes) follow(split int) {
 	}
 }
 
-// listed takes the state of the source's listing after a batch. The end of a listing is reported at once, because the next one may follow.
+// listed records the state of the source's listing after a batch. The end of a listing is reported immediately, because the next
+// listing may begin right away.
 func (s *sourceTimes) listed(l source.Listing) {
 	ended := l.Read && !s.listing.Read
 	s.listing = l
@@ -90,7 +93,8 @@ func (s *sourceTimes) listed(l source.Listing) {
 	}
 }
 
-// lookAtEnds finds out which splits are read to their ends. It returns false if the source does not know, and this is a guess.
+// lookAtEnds determines which splits have been read to their ends. It returns false if the source does not know its ends, in which
+// case the result is a guess.
 func (s *sourceTimes) lookAtEnds() (knows bool) {
 	var ends []int64
 	ends, s.watched = s.a.opened.RecentEnds(time.Time{})
@@ -115,7 +119,8 @@ func (s *sourceTimes) lookAtEnds() (knows bool) {
 	return ends != nil
 }
 
-// tell reports the source's progress in time if it has changed. Unless atOnce is set, it does so only now and then.
+// tell reports the source's event-time progress to the host if it has changed. Unless atOnce is set, it reports at most once per
+// timesEvery.
 func (s *sourceTimes) tell(atOnce bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved || !atOnce && time.Since(s.toldAt) < timesEvery {
 		return
@@ -148,7 +153,7 @@ func (s *sourceTimes) tell(atOnce bool) {
 	}
 }
 
-// loading reports whether a table is not read yet.
+// loading reports whether the source is a table that has not been fully read yet.
 func (s *sourceTimes) loading(knowsEnds bool) bool {
 	if !s.loads || s.last {
 		return false
@@ -167,7 +172,7 @@ func (s *sourceTimes) loading(knowsEnds bool) bool {
 	return s.loads
 }
 
-// due returns when the source has to be looked at again although nothing comes.
+// due returns when the source has to be checked again even if no record arrives.
 func (s *sourceTimes) due() (time.Time, bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved {
 		return time.Time{}, false
@@ -196,7 +201,7 @@ func (t *timing) resume() {
 // OwnTimestamps declares that the program assigns the timestamps. Call it while the task is being made.
 func (rt *Runtime) OwnTimestamps() { rt.a.time.source.own = true }
 
-// forgetTimes begins a run in which no record has a timestamp of the program yet.
+// forgetTimes clears the timestamps that the program has assigned, at the start of a run.
 func (r *Run) forgetTimes() {
 	r.timeRoom = slices.Grow(r.timeRoom[:0], r.Len())
 	r.times = r.timeRoom[:r.Len()]
@@ -208,7 +213,8 @@ func (r *Run) forgetTimes() {
 // SetTimestamp sets the timestamp of record i, in ms since 1970.
 func (r *Run) SetTimestamp(i int, ms int64) { r.times[i] = ms }
 
-// time is TimestampMillis, or noTime. Where the program makes the timestamps, a record that failed or was left out before has none.
+// time is like TimestampMillis, but returns noTime for a record without a timestamp. If the program assigns the timestamps, a
+// record that failed or was filtered out before the assigner has none.
 func (r *Run) time(i int) int64 {
 	if r.times != nil {
 		return r.times[i]

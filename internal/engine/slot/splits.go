@@ -71,8 +71,8 @@ func (r *readPositions) add(sp source.Split) {
 	r.splits, r.positions = append(r.splits, sp), append(r.positions, sp.Start())
 }
 
-// advance takes the positions after a whole batch. Where offsets have gaps, they may lie beyond the batch's last records, and have a
-// later leader epoch.
+// advance sets the positions after a whole batch. If offsets have gaps, the positions may lie beyond the batch's last records, and
+// may have a later leader epoch.
 func (r *readPositions) advance(ends []source.Position) {
 	for i, end := range ends {
 		if i < len(r.positions) && end.NextOffset > r.positions[i].NextOffset {
@@ -106,22 +106,22 @@ func (r *readPositions) reached(ends []int64) bool {
 	return true
 }
 
-// addSplits takes splits that were discovered later (rule 4.7). Every later cut has their positions, and their records come in later
-// batches.
+// addSplits adds splits that were discovered after the attempt began (rule 4.7). Every later cut includes their positions, and
+// their records arrive in later batches.
 func (a *attempt) addSplits(m *holdfastv1.AddSplits) {
 	var added []source.Split
 	for _, p := range m.GetSplits() {
 		sp := splitOf(p)
 		same := func(x source.Split) bool { return x.Topic == sp.Topic && x.Partition == sp.Partition }
 		if slices.ContainsFunc(a.read.splits, same) {
-			continue // told again, behind a resume
+			continue // the host repeats splits after a resume
 		}
 		a.read.add(sp)
 		added = append(added, sp)
 	}
 	a.origins.splits = append(a.origins.splits, originSplits(a.assign.GetOperatorUid(), added)...)
 	if len(added) == 0 || a.poller == nil || a.poller.reader == nil {
-		return // no poller: it begins with all of them
+		return // the poller has not started yet, and will start with all splits
 	}
 	a.log.Info("splits were added", "splits", len(added))
 	a.poller.reader.AddSplits(added)

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// FatalError is a status that trying again cannot heal.
+// FatalError is a gRPC status that retrying cannot fix.
 type FatalError struct {
 	Reason   holdfastv1.ErrorReason
 	Message  string
@@ -24,7 +24,7 @@ func (e *FatalError) Error() string {
 	return fmt.Sprintf("%s: %s", ReasonName(e.Reason), e.Message)
 }
 
-// ReasonName returns the name that ErrorInfo carries: without the prefix.
+// ReasonName returns the name of a reason as it appears in ErrorInfo, without the enum's prefix.
 func ReasonName(r holdfastv1.ErrorReason) string {
 	const prefix = "ERROR_REASON_"
 	name := r.String()
@@ -34,8 +34,8 @@ func ReasonName(r holdfastv1.ErrorReason) string {
 	return name
 }
 
-// ReasonOf reads the reason and the metadata of a gRPC status; UNSPECIFIED if it
-// carries none of this protocol.
+// ReasonOf returns the reason and the metadata of a gRPC status. The reason is UNSPECIFIED if the status carries no reason of this
+// protocol.
 func ReasonOf(err error) (holdfastv1.ErrorReason, map[string]string) {
 	st, ok := status.FromError(err)
 	if !ok {
@@ -50,7 +50,7 @@ func ReasonOf(err error) (holdfastv1.ErrorReason, map[string]string) {
 	return holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED, nil
 }
 
-// NewFatal makes a FatalError of a status.
+// NewFatal converts a gRPC status into a FatalError.
 func NewFatal(err error) *FatalError {
 	reason, metadata := ReasonOf(err)
 	return &FatalError{Reason: reason, Message: status.Convert(err).Message(), Metadata: metadata}
@@ -63,7 +63,7 @@ func streamError(ctx context.Context, err error) error {
 	}
 	switch reason, _ := ReasonOf(err); reason {
 	case holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED, // the job has another id, which the next submission gives
+		holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED, // the job has a new id, which the next submission returns
 		holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND,
 		holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED,
 		holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
@@ -72,7 +72,7 @@ func streamError(ctx context.Context, err error) error {
 		return NewFatal(err)
 	}
 	if reason, _ := ReasonOf(err); reason == holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED && status.Code(err) == codes.ResourceExhausted {
-		// The transport refused a message by its size alone; it would again.
+		// The transport rejected a message because of its size, and would do so again.
 		f := NewFatal(err)
 		f.Reason = holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE
 		return f

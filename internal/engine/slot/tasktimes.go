@@ -16,7 +16,8 @@ const (
 	activities
 )
 
-// taskTimes are the times of an attempt by activity. The clock is read where a wait begins or ends, never for a record.
+// taskTimes holds the time that an attempt has spent in each activity. The clock is read when a wait begins or ends, never for each
+// record.
 type taskTimes struct {
 	spent [activities]time.Duration
 	now   activity
@@ -31,7 +32,7 @@ func (t *taskTimes) turn(to activity) {
 }
 
 func (t *taskTimes) report() *holdfastv1.TaskTimes {
-	t.turn(t.now) // it goes on while user code is stuck
+	t.turn(t.now) // count the current activity, even if user code is stuck
 	ms := func(a activity) uint64 { return uint64(t.spent[a].Milliseconds()) }
 	return &holdfastv1.TaskTimes{BusyMs: ms(busy), IdleMs: ms(idle), BackpressuredMs: ms(backpressured)}
 }
@@ -43,7 +44,8 @@ func (p *progress) turn(to activity) {
 	p.times.turn(to)
 }
 
-// waitsFor classifies a wait between two records. It is for room for output, for state, which counts as work, or for records.
+// waitsFor classifies a wait between two records. The attempt waits for room for its output, for state (which counts as work), or
+// for records.
 func (a *attempt) waitsFor() activity {
 	switch {
 	case a.barriers.halts():

@@ -24,41 +24,42 @@ type timing struct {
 	firing, overdue bool
 	// revisionsPending is set if windows are to be revised at the end of the batch, and revising once that end has come.
 	revisionsPending, revising bool
-	// nearLimit is for the next WatermarkPassed.
+	// nearLimit is reported in the next WatermarkPassed.
 	nearLimit bool
 	// alarm rings at alarmAt for timers of processing time.
 	alarm   *time.Timer
 	alarmAt int64
 	rang    atomic.Bool
 	source  sourceTimes
-	// upcoming is room for the timers that fire next.
+	// upcoming is a buffer for the timers that fire next.
 	upcoming []workingcopy.Timer
-	// fired counts the timers that have fired several at once since room was made.
+	// fired counts the timers that were fired in groups since the last call of makeRoom.
 	fired int
 	// number is the last one that NextNumber has returned.
 	number uint64
 }
 
-// start is called once the task is made.
+// start is called once the task has been created.
 func (t *timing) start() {
 	slices.SortStableFunc(t.operators, func(x, y *Timed) int { return cmp.Compare(x.Order, y.Order) })
 	t.alarmAt = math.MaxInt64
 	t.source.loads = t.source.loads || t.a.assign.GetLoadsTable()
 	if slices.ContainsFunc(t.operators, func(o *Timed) bool { return o.timers[ProcessingTime] != nil }) {
-		t.rang.Store(true) // what is overdue fires before the first record
+		t.rang.Store(true) // overdue timers fire before the first record
 	}
 }
 
 // tellsTime reports whether the attempt has a source in a job with event time.
 func (a *attempt) tellsTime() bool { return a.assign.GetEventTime() && len(a.edges) == 0 }
 
-// holdsRecords reports whether no record may be processed: a restored attempt does not know yet how far time had come (rule 15.5), or time goes to
-// its end before a cut.
+// holdsRecords reports whether no record may be processed. That is so while a restored attempt does not know its watermark yet
+// (rule 15.5), and while the watermark advances to the end of time before a cut.
 func (t *timing) holdsRecords() bool {
 	return t.a.barriers.at(awaitsEndOfTime) != nil || !t.came && t.a.tellsTime() && t.a.assign.GetRestoredCheckpointId() != 0
 }
 
-// drains takes a barrier before whose cut time goes to its end, if that is still to come (rule 15.4).
+// drains takes over a barrier that drains the job, if the final watermark has not been passed on yet. The cut must wait for that
+// watermark (rule 15.4).
 func (t *timing) drains(b *barrier) bool {
 	if b.GetThen() != holdfastv1.BarrierThen_BARRIER_THEN_DRAIN || !t.a.tellsTime() || t.ended() {
 		return false
@@ -66,11 +67,11 @@ func (t *timing) drains(b *barrier) bool {
 	t.source.last = true
 	t.a.barriers.enter(b, awaitsEndOfTime)
 	t.source.tell(true)
-	t.a.slot.inbox.poke() // no record is processed before it
+	t.a.slot.inbox.poke() // no record may be processed before the barrier
 	return true
 }
 
-// ended reports whether the end of time is passed on.
+// ended reports whether the final watermark has been passed on.
 func (t *timing) ended() bool { return t.passed.GetTimeMs() == math.MaxInt64 }
 
 // due reports whether pass has something to do.
@@ -97,7 +98,8 @@ func (t *timing) pass(ctx context.Context) error {
 	return err
 }
 
-// passInBatch is pass between two runs, or, with inRun, between two records, while others have their state looked up already.
+// passInBatch is like pass, but is called between two runs. If inRun is set, it is called between two records, while the state of
+// later records is already looked up.
 func (t *timing) passInBatch(ctx context.Context, inRun bool) error {
 	if t.firing || !t.due() {
 		return nil
@@ -135,7 +137,7 @@ func (t *timing) passEventTime(ctx context.Context, next *holdfastv1.Watermark, 
 	}
 	if next == nil {
 		if inRun {
-			return nil // what timers have put out leaves with the batch
+			return nil // the output of the timers is sent with the batch
 		}
 		return t.a.endBatch(ctx)
 	}
@@ -143,13 +145,14 @@ func (t *timing) passEventTime(ctx context.Context, next *holdfastv1.Watermark, 
 	if err := t.a.endBatch(ctx); err != nil {
 		return err
 	}
-	// The host answers with the next watermark, and must not take the time that this one was under way for a silence of the splits.
+	// The host answers with the next watermark. Report the source's progress first, so that the host does not mistake the time
+	// spent on this watermark for idle splits.
 	t.source.tell(false)
 	t.passWatermark()
 	return nil
 }
 
-// passOperator fires the timers of one operator. Pending revisions come first, since the others may give up their windows.
+// passOperator fires the timers of one operator. Pending revisions come first, since the other timers may discard their windows.
 func (t *timing) passOperator(ctx context.Context, o *Timed, next *holdfastv1.Watermark, revise, inRun bool) error {
 	data := o.timers[DataTime]
 	first := next != nil && o.Watermark == math.MinInt64 // restored revisions need the time at which they were pending
@@ -196,7 +199,7 @@ func (t *timing) passWatermark() {
 	t.nearLimit = false
 }
 
-// end takes time to its end, after the last record of a source (rule 15.4).
+// end advances the watermark to the end of time, after the last record of a source (rule 15.4).
 func (t *timing) end(ctx context.Context) error {
 	if !t.a.tellsTime() {
 		return nil

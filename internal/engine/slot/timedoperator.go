@@ -13,7 +13,7 @@ import (
 // Domain is the time that a timer follows.
 type Domain uint8
 
-// Timers of DataTime are for windows and joins alone.
+// The time domains. Only windows and joins have timers of DataTime.
 const (
 	EventTime Domain = iota
 	ProcessingTime
@@ -23,41 +23,43 @@ const (
 // TimerStates are the names of the states that have the timers of each domain.
 var TimerStates = [...]string{EventTime: "$event-time", ProcessingTime: "$processing-time", DataTime: "$data-time"}
 
-// Earliest is the time of timers that fire as soon as they may: pending revisions at the end of the batch, and values that wait for a table
-// once that is read.
+// Earliest is the time of timers that fire as soon as possible. Pending revisions use it to fire at the end of the batch, and
+// values that wait for a table use it to fire once the table is read.
 const Earliest = math.MinInt64 + 1
 
-// Timed is an operator that needs the time.
+// Timed is an operator that uses watermarks or timers.
 type Timed struct {
 	rt *Runtime
-	// Order is its place in the task: time goes through one operator after the other.
+	// Order is the operator's position in the task. A watermark passes through the operators in this order.
 	Order int
-	// LookUp finds the state of timers that are about to fire, Fire runs the user code of one. Both are nil for an operator without timers.
+	// LookUp finds the state of timers that are about to fire, and Fire runs the user code for one timer. Both are nil for an
+	// operator without timers.
 	LookUp func(timers []workingcopy.Timer) error
 	Fire   func(timer workingcopy.Timer, domain Domain) error
-	// FireSome takes the place of both where it is set. It runs several timers at once, each of another key.
+	// FireSome, if set, replaces LookUp and Fire. It runs several timers at once, each for a different key.
 	FireSome func(timers []workingcopy.Timer, domain Domain) error
 	// Independent is set if a timer never deletes another one or sets one that is due. FireSome may then get several timers of a key.
 	Independent bool
-	// firedThrough is the latest event timer that the end of time has fired.
+	// firedThrough is the time of the latest event timer that the final watermark has fired.
 	firedThrough int64
-	// Watermark and DataTime are the newest that have reached the operator. Its timers fire after they are set.
+	// Watermark and DataTime are the newest values that have reached the operator. They are updated before its timers fire.
 	Watermark, DataTime int64
-	// Lag is by how much the operator's data time is behind that of the subtask, because results upstream may still change (rule U1).
+	// Lag is how far the operator's data time trails the subtask's data time, because results upstream may still change (rule U1).
 	Lag int64
-	// Passed is the data time whose timers have all fired.
+	// Passed is the data time up to which all timers have fired.
 	Passed int64
-	// FinalThrough is data time, except while data time catches up: it then stays, so that new results do not overtake held ones.
+	// FinalThrough normally equals data time. While data time catches up, FinalThrough does not move, so that new results do not
+	// overtake held results.
 	FinalThrough int64
 	// EndsWithWatermark is set if data time always ends when the watermark does.
 	EndsWithWatermark bool
 	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of its timers fires.
 	WaitsForTable bool
-	// timers are nil where it has none of a domain.
+	// timers holds the timers of each domain. An element is nil if the operator has no timers in that domain.
 	timers [len(TimerStates)]*workingcopy.Timers
 }
 
-// AddTimed adds an operator that needs the time. It is called while the task is made.
+// AddTimed registers an operator that uses watermarks or timers. Call it while the task is being created.
 func (rt *Runtime) AddTimed(o *Timed) {
 	o.rt, o.Watermark, o.DataTime = rt, math.MinInt64, math.MinInt64
 	o.firedThrough = math.MinInt64
@@ -80,7 +82,8 @@ func (o *Timed) UseTimers(operatorUID string) error {
 	return nil
 }
 
-// SetTimer sets or deletes a timer, within a call of user code. Timers of data time may be set only while that is behind the watermark.
+// SetTimer sets or deletes a timer, within a call of user code. Timers of data time may be set only while data time is behind the
+// watermark.
 func (o *Timed) SetTimer(domain Domain, timer workingcopy.Timer, set bool) {
 	a, timers := o.rt.a, o.timers[domain]
 	timers.Set(timer, set)
@@ -118,7 +121,7 @@ func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 	}
 	until := o.Watermark
 	if o.WaitsForTable {
-		// Older nodes do not say when a table is read. Time begins when it is, on the job's first start.
+		// Older nodes do not report when a table has been read. On the job's first start, the first watermark implies it.
 		if w.GetTablesLoading() || !assign.GetDataTime() && !rises {
 			return false
 		}
@@ -174,8 +177,8 @@ func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 	return math.MinInt64
 }
 
-// HasRoom reports whether an operator whose provisional values take used bytes may keep more. The host's warning may come too late for
-// a burst of results, so the operator stops at half of the state's limit.
+// HasRoom reports whether an operator may store more provisional values, given the bytes that it already uses for them. The host's
+// warning may come too late for a burst of results, so the operator stops at half of the state's limit.
 func (rt *Runtime) HasRoom(used int) bool {
 	most := rt.a.assign.GetMaxStateBytes()
 	return !rt.a.time.passed.GetStateNearLimit() && (most == 0 || uint64(used) < most/2)
@@ -192,7 +195,7 @@ func (rt *Runtime) NextNumber() uint64 {
 // StrictTime reports whether only records move the time of the job.
 func (rt *Runtime) StrictTime() bool { return rt.a.assign.GetStrictTime() }
 
-// ClosedThrough returns the last millisecond of the newest window that earlier versions of an operator have given up.
+// ClosedThrough returns the last millisecond of the newest window that earlier versions of an operator have discarded.
 func (rt *Runtime) ClosedThrough(operatorUID string) int64 {
 	for _, c := range rt.a.assign.GetClosedWindows() {
 		if c.GetOperatorUid() == operatorUID {
@@ -202,7 +205,7 @@ func (rt *Runtime) ClosedThrough(operatorUID string) int64 {
 	return math.MinInt64
 }
 
-// StateNearLimit asks the host to move data time up to the watermark, so that closed windows can be given up.
+// StateNearLimit asks the host to move data time up to the watermark, so that closed windows can be discarded.
 func (rt *Runtime) StateNearLimit() { rt.a.time.nearLimit = true }
 
 // ProcessingTime returns the clock of the host.

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// setAlarm makes the attempt look at its timers of processing time at a time.
+// setAlarm makes the attempt check its processing-time timers at the given time.
 func (t *timing) setAlarm(at int64) {
 	t.alarmAt = at
 	wait := time.Duration(math.MaxInt64)
@@ -30,7 +30,7 @@ func (t *timing) setAlarm(at int64) {
 	}
 }
 
-// ring makes the attempt look at its timers of processing time now.
+// ring makes the attempt check its processing-time timers immediately.
 func (t *timing) ring() {
 	t.rang.Store(true)
 	t.a.slot.inbox.poke()
@@ -49,7 +49,7 @@ func (t *timing) passProcessingTime(ctx context.Context, inRun bool) error {
 		if timers == nil {
 			continue
 		}
-		if !timers.Firing() { // else it was not asked for the host's clock yet
+		if !timers.Firing() { // otherwise the host's clock has not been requested yet
 			timers.Reach(t.a.store.Now())
 		}
 		if err := t.fire(ctx, o, ProcessingTime, inRun); err != nil {
@@ -105,7 +105,8 @@ func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) 
 	return nil
 }
 
-// fireSome runs the next timers at once, up to the second one of a key: the first may delete that, or set one before it.
+// fireSome runs the next timers in one call. It stops before a second timer of the same key, because the first may delete that
+// timer or set an earlier one.
 func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
 	timers := o.timers[domain]
 	if !inRun && t.fired >= longRun {
@@ -174,7 +175,8 @@ func (a *attempt) makeRoom(ctx context.Context) error {
 	return nil
 }
 
-// askDue asks for timers that are due, and waits for the answer. byHostClock: the attempt does not know that clock yet.
+// askDue asks the host for due timers, and waits for the answer. byHostClock is set if the attempt does not know the host's clock
+// yet.
 func (t *timing) askDue(ctx context.Context, timers *workingcopy.Timers, byHostClock bool) error {
 	return t.a.await(ctx, &openGet{timers: timers, byHostClock: byHostClock}, t.a.wait)
 }
@@ -201,7 +203,7 @@ type timerQuestion interface {
 
 var errNoTimers = errors.New("the host's answer to a request for timers has no timer section")
 
-// dueTimers takes the answer to askDue.
+// dueTimers handles the answer to askDue.
 func (g *openGet) dueTimers(v *holdfastv1.Values, now int64) error {
 	for _, sec := range v.GetSections() {
 		until := g.timers.Reached()

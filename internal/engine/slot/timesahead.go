@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// timesAhead are times that a source which follows a sink has yet to come to, the earliest first (rule 15.8).
+// timesAhead lists the times that a source which reads a sink's output has not reached yet, earliest first (rule 15.8).
 type timesAhead []timeAhead
 
 // timeAhead is a time that the source reaches once it has processed all records that its splits had when the host announced that time.
@@ -18,10 +18,10 @@ type timeAhead struct {
 	ends []int64
 }
 
-// mostAhead bounds them, for a source that lags by very many checkpoints.
+// mostAhead limits the length of timesAhead, for a source that lags by very many checkpoints.
 const mostAhead = 4096
 
-// watermarkCame takes a Watermark of a source.
+// watermarkCame handles a Watermark for a source.
 func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 	s := &a.time.source
 	a.time.next, a.time.came, s.paused = w, true, w.GetPause()

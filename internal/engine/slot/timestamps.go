@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// mostAheadMs is how far a timestamp may be ahead of the clock and still move time, unless time is strict.
+// mostAheadMs is how far a timestamp may be ahead of the clock and still advance the watermark, unless time is strict.
 const mostAheadMs = 24 * 3600 * 1000
 
 // note tracks the timestamps of the current run's records from index i up to, but not including, index to. It reports timestamps that
@@ -39,10 +39,12 @@ func (s *sourceTimes) note(i, to int) {
 	}
 }
 
-// plausibleFromMs is in 2001. A timestamp between then and the clock, once it is scaled, is probably in another unit.
+// plausibleFromMs is a time in 2001. If scaling a timestamp puts it between that time and the clock, the timestamp is probably in
+// the wrong unit.
 const plausibleFromMs = 1e12
 
-// isTooFarAhead reports a timestamp that is more than a day ahead of the clock, and whether it is to be ignored.
+// isTooFarAhead warns about a timestamp that is more than a day ahead of the clock, and reports whether the watermark must ignore
+// it.
 func (s *sourceTimes) isTooFarAhead(i int, now int64) bool {
 	at, strict, hint := s.a.records.time(i), s.a.assign.GetStrictTime(), ""
 	for unit, perMs := range map[string]int64{"microseconds": 1e3, "nanoseconds": 1e6} {
@@ -79,7 +81,7 @@ func (s *sourceTimes) noticeDisorder(i int, split *splitTime) {
 		s.a.records.Origin(i), ShownTime(s.a.records.time(i)), split.maxOrigin, ShownTime(split.max), time.Duration(s.a.assign.GetMaxOutOfOrdernessMs())*time.Millisecond))
 }
 
-// ShownTime formats a time in ms since 1970 for people.
+// ShownTime formats a time in ms since 1970 for display.
 func ShownTime(ms int64) string {
 	switch ms {
 	case math.MinInt64:

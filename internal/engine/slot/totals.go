@@ -15,7 +15,7 @@ type totals struct {
 	// count is nil for a task that counts nothing.
 	count   func() []*holdfastv1.OperatorTotals
 	notices map[string][]*holdfastv1.Notice
-	// stale is set if something may have changed since the heartbeats got them, which was at sharedAt.
+	// stale is set if the totals may have changed since sharedAt, when they were last copied for the heartbeats.
 	stale    bool
 	sharedAt time.Time
 }
@@ -23,7 +23,7 @@ type totals struct {
 // CountWith sets the function that returns the chain's totals between two records. Call it while the task is being made.
 func (rt *Runtime) CountWith(count func() []*holdfastv1.OperatorTotals) { rt.a.totals.count = count }
 
-// Noticed reports whether an operator has had a notice of a kind in this attempt.
+// Noticed reports whether an operator has already issued a notice of this kind in this attempt.
 func (rt *Runtime) Noticed(operatorUID, kind string) bool {
 	return rt.a.totals.noticed(operatorUID, kind)
 }
@@ -31,7 +31,7 @@ func (rt *Runtime) Noticed(operatorUID, kind string) bool {
 // Notice logs the first notice of a kind for an operator, and keeps it for `holdfast describe`.
 func (rt *Runtime) Notice(operatorUID, kind, text string) { rt.a.notice(operatorUID, kind, text) }
 
-// Note is Notice for a text that the caller logs itself.
+// Note is like Notice, but does not log the text, because the caller does.
 func (rt *Runtime) Note(operatorUID, kind, text string) { rt.a.totals.note(operatorUID, kind, text) }
 
 func (a *attempt) notice(operatorUID, kind, text string) {
@@ -55,7 +55,7 @@ func (t *totals) noticed(operatorUID, kind string) bool {
 	return slices.ContainsFunc(t.notices[operatorUID], func(n *holdfastv1.Notice) bool { return n.GetKind() == kind })
 }
 
-// now returns the totals of this moment. They do not change afterwards.
+// now returns a snapshot of the current totals.
 func (t *totals) now() []*holdfastv1.OperatorTotals {
 	if t.count == nil {
 		return nil
@@ -67,7 +67,8 @@ func (t *totals) now() []*holdfastv1.OperatorTotals {
 	return all
 }
 
-// shareTotals gives the heartbeats the totals and the gauges, if that is due. It is called between two records. Gauges may change at any time.
+// shareTotals copies the totals and the gauges for the heartbeats, if an update is due. It is called between two records. Gauges
+// may change at any time.
 func (a *attempt) shareTotals() {
 	if at, due := a.totalsDue(); due && !time.Now().Before(at) {
 		a.totals.stale, a.totals.sharedAt = a.probe.Metrics.ReadGauges(), time.Now()

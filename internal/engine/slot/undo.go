@@ -35,7 +35,7 @@ func (rt *Runtime) Mark(m *Mark) {
 	}
 }
 
-// UndoTo takes back all changes since a mark.
+// UndoTo reverts all changes since a mark.
 func (rt *Runtime) UndoTo(m *Mark) {
 	rt.a.store.UndoTo(m.state)
 	for i, o := range rt.a.published.outputs {
@@ -70,7 +70,7 @@ func (o *SinkOutput) release() error {
 	return nil
 }
 
-// hold keeps a record back that can be put out later.
+// hold buffers a record, which release emits later.
 func (o *SinkOutput) hold(r *sink.Record, topic uint32) error {
 	if size := sizeOfRecord(r); size+batchOverhead > o.a.slot.limits.message {
 		var alone outputBatch

@@ -60,7 +60,7 @@ func (s *Broadcast[K, V]) Get(key K) (value V, found bool, err error) {
 	return value, true, s.wrap("get", err)
 }
 
-// Contains reports whether there is a value of a key.
+// Contains reports whether the map has a key.
 func (s *Broadcast[K, V]) Contains(key K) (bool, error) {
 	_, found, err := s.look(key)
 	return found, err
@@ -112,7 +112,7 @@ func (s *Broadcast[K, V]) Clear() error {
 	return nil
 }
 
-// keep lets a change of a key be taken back.
+// keep saves the current value of a key, so that a change can be undone.
 func (s *Broadcast[K, V]) keep(key string) {
 	old, had := s.entries[key]
 	s.op.Undo(func() {
@@ -150,7 +150,7 @@ func (s *Broadcast[K, V]) Entries() (iter.Seq2[K, V], error) {
 	}, nil
 }
 
-// content encodes the map of this moment.
+// content encodes the current content of the map.
 func (s *Broadcast[K, V]) content() (out []byte) {
 	for _, k := range slices.Sorted(maps.Keys(s.entries)) {
 		out = statevalue.AppendEntry(out, []byte(k), s.entries[k])

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Spec is what a program says about a state of any kind whose values are of type T.
+// Spec describes a state of any kind whose values are of type T, as the program declares it.
 type Spec[T any] struct {
 	Name       string
 	Version    uint32
@@ -20,7 +20,7 @@ type Spec[T any] struct {
 	TTL TTL
 }
 
-// declaration is what every kind of state has.
+// declaration holds the settings that are common to all kinds of state.
 type declaration struct {
 	name         string
 	kind         holdfastv1.StateKind
@@ -28,7 +28,7 @@ type declaration struct {
 	version      uint32
 	migrates     []*holdfastv1.MigratedType
 	ttl          TTL
-	// op is what changes the state without its value being known, 0 for none.
+	// op is the operation that changes the state without reading its value, or 0 if there is none.
 	op statevalue.Op
 }
 
@@ -38,7 +38,7 @@ func (d *declaration) descriptor() *holdfastv1.StateDescriptor {
 	}
 }
 
-// rules are those of the working copy; nil for plain values.
+// rules returns the state's rules for the working copy, or nil for plain values.
 func (d *declaration) rules() *workingcopy.Rules {
 	r := &workingcopy.Rules{
 		State:         statevalue.State{Kind: valueKind(d.kind), Type: d.valueType(), TTLMs: d.ttl.Duration.Milliseconds()},
@@ -63,7 +63,7 @@ func valueKind(k holdfastv1.StateKind) statevalue.Kind {
 	return statevalue.Value
 }
 
-// valueType returns what nodes know of the type: nothing where its version stands before each value.
+// valueType returns the value type that nodes see. The type is opaque to them if each value is prefixed with a version.
 func (d *declaration) valueType() statevalue.Type {
 	switch {
 	case len(d.migrates) > 0:

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// Lists and maps that have outgrown one value are read by parts: an entry of a map at a time, or pages.
+// A list or map that has outgrown one value is called divided. It is read in parts: one map entry at a time, or in pages.
 
-// cell makes an entry know one key of its map, which may be divided.
+// cell makes sure that the entry e has loaded one key of its map, which may be divided.
 func cell(op *chain.Operator, e workingcopy.Entry, key string) error {
 	if !e.Divided() || e.MapKnows(key) {
 		return nil
@@ -26,7 +26,7 @@ func cell(op *chain.Operator, e workingcopy.Entry, key string) error {
 	return p.Learn()
 }
 
-// pages returns the parts of a divided list or map that its host has.
+// pages iterates over the pages of a divided list or map that the host stores.
 func pages(op *chain.Operator, e workingcopy.Entry) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var next []byte
@@ -45,14 +45,14 @@ func pages(op *chain.Operator, e workingcopy.Entry) iter.Seq2[[]byte, error] {
 	}
 }
 
-// dividedEntries returns the keys and values of a divided map as it is when it is called, encoded and in the order of the
-// keys. Pages are read as the iteration comes to them.
+// dividedEntries iterates over the encoded keys and values of a divided map, in key order. It sees the map as it was at the time of
+// the call. Pages are fetched as the iteration reaches them.
 func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2[statevalue.Entry, error] {
 	known := e.Cells()
 	keys := slices.Sorted(maps.Keys(known))
 	return func(yield func(statevalue.Entry, error) bool) {
 		keys := keys
-		// here yields what is known here of the keys before one.
+		// here yields the locally known entries whose keys sort before the given key.
 		here := func(before []byte) bool {
 			for len(keys) > 0 && (before == nil || keys[0] < string(before)) {
 				key := keys[0]
@@ -98,7 +98,7 @@ func readWhole(op *chain.Operator, e workingcopy.Entry) error {
 	return nil
 }
 
-// dividedEntries are those of a MapState, decoded.
+// dividedEntries iterates over the decoded entries of a divided map.
 func (s *Map[K, V]) dividedEntries(e workingcopy.Entry) iter.Seq2[K, V] {
 	all := dividedEntries(s.op, e, s.ttl)
 	return func(yield func(K, V) bool) {
@@ -112,7 +112,7 @@ func (s *Map[K, V]) dividedEntries(e workingcopy.Entry) iter.Seq2[K, V] {
 				value, err = s.values.Decode(en.Value)
 			}
 			if err != nil {
-				// The iteration has no place for an error: the attempt ends with it after this record.
+				// An iterator cannot return an error, so the attempt fails after this record.
 				s.op.Runtime.Fail(s.Wrap("entries", err))
 				return
 			}

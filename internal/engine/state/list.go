@@ -14,7 +14,7 @@ type List[T any] struct {
 	op      *chain.Operator
 	index   int
 	codec   statecodec.Codec[T]
-	perItem int // bytes of an element beside its value
+	perItem int // overhead of each element, in bytes
 	scratch []byte
 	item    []byte
 }

@@ -60,7 +60,7 @@ func (s *Map[K, V]) Contains(key K) (bool, error) {
 	return found, err
 }
 
-// look finds a value without fetching the map where that is not needed.
+// look finds a value, and fetches the map only if necessary.
 func (s *Map[K, V]) look(key K) (value []byte, found bool, err error) {
 	e, err := s.op.Entry(s.index)
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Map[K, V]) Put(key K, value V) error {
 	if s.value, err = s.values.Encode(s.value[:0], value); err == nil && s.op.Runtime.Divides() {
 		err = s.op.Runtime.CheckValueBytes(e.CellBytes(k, s.value))
 	} else if err == nil && s.op.Runtime.CheckValueBytes(e.MapBytesWith(k, s.value)) != nil {
-		// It may be less: what is over counts, and of a map that is not known what was there before.
+		// The real size may be smaller. The estimate counts expired entries and, if the map is not loaded, replaced entries.
 		if e, err = s.op.Known(s.index); err == nil {
 			e.DropExpired()
 			err = s.op.Runtime.CheckValueBytes(e.MapBytesWith(k, s.value))
@@ -137,7 +137,7 @@ func (s *Map[K, V]) IsEmpty() (bool, error) {
 	return true, nil
 }
 
-// mapEntry is an entry for iterations: the map may be changed meanwhile.
+// mapEntry is a copy of an entry for an iteration, during which the map may change.
 type mapEntry[K, V any] struct {
 	key   K
 	value V

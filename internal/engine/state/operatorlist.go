@@ -14,7 +14,7 @@ type OperatorList[T any] struct {
 	op    *chain.Operator
 	name  string
 	codec statecodec.Codec[T]
-	// list is encoded. Bytes in it are never changed in place: a snapshot shares them.
+	// list is the encoded list. Its bytes are never changed in place, because a snapshot shares them.
 	list []byte
 	item []byte
 }

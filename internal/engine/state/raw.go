@@ -57,7 +57,7 @@ func NewRaw(op *chain.Operator, d *holdfastv1.StateDescriptor) (s Raw, err error
 
 // readMap calls add with each key and value.
 func (s *Raw) readMap(add func([]byte) error) error {
-	if e := s.op.Current[s.index]; e.Divided() && !s.ttl { // else each call would ask the host for all pages
+	if e := s.op.Current[s.index]; e.Divided() && !s.ttl { // otherwise each call would fetch all pages from the host
 		if err := readWhole(s.op, e); err != nil {
 			return err
 		}

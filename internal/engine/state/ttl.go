@@ -11,7 +11,8 @@ import (
 type TTL struct {
 	Set      bool
 	Duration time.Duration
-	// RefreshOnRead makes a read restart the time. ReturnExpired lets reads return expired values until they are cleaned up.
+	// RefreshOnRead makes a read restart the time to live. ReturnExpired lets reads return expired values until they are cleaned
+	// up.
 	RefreshOnRead, ReturnExpired bool
 }
 

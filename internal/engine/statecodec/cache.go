@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// cacheSlots is how many values a cache holds at most, and cacheBytes how large their encodings may be in all.
+	// cacheSlots is the maximum number of values in a cache, and cacheBytes is the maximum total size of their encodings.
 	cacheSlots = 1024
 	cacheBytes = 1 << 20
 )
@@ -18,7 +18,7 @@ type cache[T any] struct {
 	seed  maphash.Seed
 	slots []cached[T]
 	bytes int
-	// room is where values are copied, and shared has the parts of room that refer to other memory.
+	// room is the variable into which values are copied. shared lists the parts of room that refer to other memory.
 	room   *T
 	shared []sharedPart
 }
@@ -26,14 +26,14 @@ type cache[T any] struct {
 type cached[T any] struct {
 	encoded []byte
 	value   T
-	// shares is set if a plain copy of the value would share memory with it that can be changed.
+	// shares is set if a shallow copy of the value would share mutable memory with the original.
 	shares bool
 	// missed is the hash of the last value that was looked for here and not found.
 	missed uint64
 }
 
-// Cached returns a codec that does not parse JSON again which it reads often. Each caller still gets a value of its own. Set rereads
-// if what is written is usually read next, as in a value state. The codec is not safe for concurrent use.
+// Cached returns a codec that caches frequently decoded JSON values. Each caller still gets its own copy of a value. Set rereads if
+// a written value is usually read next, as in a value state. The codec is not safe for concurrent use.
 func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	t := reflect.TypeFor[T]()
 	if c.Name != "json" || len(c.Migrates) > 0 || !copyable(t, nil) {

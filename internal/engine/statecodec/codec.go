@@ -72,13 +72,13 @@ func New[T any]() (Codec[T], error) {
 	return jsonCodec[T](), nil
 }
 
-// unsupported returns why encoding/json writes no value of a type, whatever is in it.
+// unsupported returns an error if encoding/json cannot encode any value of a type.
 func unsupported(t reflect.Type) (err error) {
-	defer func() { _ = recover() }() // a type may have no form for its zero value
+	defer func() { _ = recover() }() // a type may panic when its zero value is encoded
 	for range 10 {
 		_, err := json.Marshal(reflect.New(t).Interface())
 		var never *json.UnsupportedTypeError
-		var own *json.MarshalerError // the word of a type about its zero value
+		var own *json.MarshalerError // the type itself rejects its zero value
 		if errors.As(err, &never) && !errors.As(err, &own) {
 			return err
 		}
@@ -92,10 +92,10 @@ func unsupported(t reflect.Type) (err error) {
 	return nil
 }
 
-// hidden finds a type in values of t of which encoding/json writes nothing.
+// hidden finds a type within t for which encoding/json writes no data.
 func hidden(t reflect.Type) reflect.Type {
 	marshaler, text := reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()
-	for range 10 { // a type may be made of itself
+	for range 10 { // a type may be recursive
 		if p := reflect.PointerTo(t); t.Implements(marshaler) || t.Implements(text) || p.Implements(marshaler) || p.Implements(text) {
 			return nil
 		}
@@ -177,7 +177,7 @@ func appendBool(dst []byte, v bool) []byte {
 	return append(dst, 0)
 }
 
-// reflectedInt is int64 for the other integer types that fit into it.
+// reflectedInt returns the int64 codec for any other integer type that fits into int64.
 func reflectedInt[T any]() Codec[T] {
 	return Codec[T]{
 		Name: int64Codec.Name,
@@ -210,7 +210,7 @@ func reflectedInt[T any]() Codec[T] {
 	}
 }
 
-// reflected returns the codec of a named type by the codec of its kind.
+// reflected returns a codec for a named type, based on the codec of its underlying type.
 func reflected[T, B any](base Codec[B], as reflect.Type) Codec[T] {
 	to := reflect.TypeFor[T]()
 	return Codec[T]{

@@ -7,7 +7,7 @@ import (
 	"reflect"
 )
 
-// watched is how many values of a state are read again at once, to see what is lost of them.
+// watched is how many values of a state are decoded right after encoding, to detect lost data.
 const watched = 100
 
 // Watch returns a codec that calls tell once if encoding/json loses a part of a value, such as an unexported field. It checks only
@@ -37,7 +37,8 @@ func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 	return c
 }
 
-// EncodeIntact encodes a value, and fails if it would not come back as it is. Unlike Watch, it also misses fields that are tagged `json:"-"`.
+// EncodeIntact encodes a value, and fails if decoding would not restore it exactly. Unlike Watch, it also counts fields that are
+// tagged `json:"-"` as lost.
 func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 	out, err := c.Encode(nil, v)
 	if err != nil || c.Name != "json" {
@@ -53,10 +54,11 @@ func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 	return out, nil
 }
 
-// comparison compares a value with what was read again. If exact is set, it includes fields that are not meant to be kept, and texts.
+// comparison compares a value with the result of encoding and decoding it. If exact is set, it also compares strings, and fields
+// that are not meant to be stored.
 type comparison struct{ exact bool }
 
-// readAgain refuses what no later record could read.
+// readAgain decodes a freshly encoded value, and returns an error if later records could not read it.
 func readAgain[T any](b []byte) (back T, err error) {
 	if err = json.Unmarshal(b, &back); err != nil {
 		err = fmt.Errorf("encoding/json can encode this value but cannot decode it: %w", err)
@@ -64,7 +66,8 @@ func readAgain[T any](b []byte) (back T, err error) {
 	return back, err
 }
 
-// lost finds a part of a value that is empty, or of another type, in what was read again. "" where there is none.
+// lost returns a description of a part of v that is empty or has another type in the decoded value back. It returns "" if nothing
+// is lost.
 func (c comparison) lost(v, back reflect.Value) string {
 	switch v.Kind() {
 	case reflect.Interface:
@@ -124,12 +127,12 @@ func (c comparison) lostField(v, back reflect.Value) string {
 	return ""
 }
 
-// hollow is a slice or a map that is there and empty, which omitempty makes nil.
+// hollow reports whether v is an empty but non-nil slice or map, which omitempty turns into nil.
 func hollow(v reflect.Value) bool {
 	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 }
 
-// marshals reports whether a type says itself how it is written.
+// marshals reports whether a type has its own marshaling method.
 func marshals(t reflect.Type) bool {
 	for _, m := range []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()} {
 		if t.Implements(m) || reflect.PointerTo(t).Implements(m) {
@@ -139,7 +142,8 @@ func marshals(t reflect.Type) bool {
 	return false
 }
 
-// embedsMarshaler reports whether that may be the word of an embedded field, which knows nothing of the others.
+// embedsMarshaler reports whether a type's marshaling method may be promoted from an embedded field, and so ignore the other
+// fields.
 func embedsMarshaler(t reflect.Type) bool {
 	for i := range t.NumField() {
 		if f := t.Field(i); f.Anonymous && marshals(f.Type) {
@@ -149,8 +153,8 @@ func embedsMarshaler(t reflect.Type) bool {
 	return false
 }
 
-// unreadable reports whether there may be values of a type that encoding/json writes and never reads again: it cannot know what
-// an interface with methods was.
+// unreadable reports whether a type may have values that encoding/json can encode but not decode. It cannot decode into an
+// interface with methods.
 func unreadable(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || marshals(t) {
 		return false

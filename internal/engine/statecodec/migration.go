@@ -11,7 +11,7 @@ import (
 type Migration[T any] struct {
 	from    *holdfastv1.MigratedType
 	convert func(b []byte) (T, error)
-	err     error // the older type cannot be kept as state
+	err     error // set if the older type cannot be stored as state
 }
 
 // MigrateFrom returns a migration for values that were stored as the given version, when the type was Old.

@@ -13,7 +13,8 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// copyable reports whether unsharer can copy all that decoding puts into a value of t. within lists the types that contain t.
+// copyable reports whether unsharer can copy everything that decoding stores in a value of t. within lists the types that contain
+// t.
 func copyable(t reflect.Type, within []reflect.Type) bool {
 	if t == timeType {
 		return true

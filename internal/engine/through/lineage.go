@@ -9,18 +9,18 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// The value of each record in a topic between two parts of a job begins with its origin: the job that put it out, and the newest
+// The value of each record in a topic between two parts of a job begins with its origin: the job that emitted it, and the newest
 // checkpoint whose cut came before it. DESIGN.md, "Through a topic", says why.
 
 const (
 	nullValue, someValue = 1, 2 // the first byte
 	jobSize              = 12
 	originSize           = 1 + jobSize + 8
-	// maxOrigins is how many jobs before this one may have records in a topic that are not read yet.
+	// maxOrigins is the maximum number of earlier jobs that may have unread records in a topic.
 	maxOrigins = 500
 )
 
-// originJob returns enough of a job's id to tell the job from others.
+// originJob returns a prefix of a job's id that is long enough to identify the job.
 func originJob(id string) string { return fmt.Sprintf("%-*.*s", jobSize, jobSize, id) }
 
 // originKey returns a job's key in the state: a number that orders the jobs, and the job.
@@ -44,9 +44,9 @@ var errForeign = errors.New("something else has written it to the topic: give Th
 // to the snapshot's cut, and emits the later ones itself.
 type lineage struct {
 	job string
-	// before are the cuts of jobs before this one.
+	// before maps each earlier job to the cut up to which its records are read.
 	before map[string]uint64
-	// state has them all and this one's newest cut, by a number and the job.
+	// state stores those cuts and this job's newest cut, under keys made by originKey.
 	state *state.Broadcast[string, int64]
 	own   string
 }

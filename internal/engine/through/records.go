@@ -19,7 +19,7 @@ func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 	env := s.Base.Graph
 	n := env.Add(&chain.Node{UID: uid, Name: "Sink: " + to.topic.Name(), Sink: &chain.Sink{Connector: to}, Ends: true})
 	output := s.Base.Out()
-	// The key says where values go, whatever was said before.
+	// The key overrides any earlier partitioning.
 	chain.AddInput(chain.Partitioned(s.Base, holdfastv1.Partitioning_PARTITIONING_FORWARD, nil), n, func(b *chain.Builder, direct bool) (func(T) error, error) {
 		here := b.Place(uid)
 		out, err := b.OpenSink(uid, to, n.Sink.Spec)
@@ -43,10 +43,10 @@ func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 }
 
 // revisionHeader marks a record that follows from a revised result of a window. timestampHeader has the time of a value, in decimal
-// milliseconds, where Kafka would refuse it as the timestamp of the record.
+// milliseconds, if Kafka would reject that time as the timestamp of the record.
 const revisionHeader, timestampHeader = "__holdfast.revision", "__holdfast.timestamp"
 
-// recordWriter makes a record of each value.
+// recordWriter converts each value into a Kafka record.
 type recordWriter[T any] struct {
 	task   *chain.Task
 	here   chain.Place
@@ -56,7 +56,7 @@ type recordWriter[T any] struct {
 	times  chain.KafkaTimes
 	record sink.Record
 	keys   []byte
-	// room begins with the origin of the records.
+	// room is the buffer for a record's value. It starts with the encoded origin.
 	room []byte
 }
 

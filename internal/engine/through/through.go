@@ -51,7 +51,7 @@ type topicSink struct {
 	topic Topic
 	// source is the uid of the source that reads the topic.
 	source string
-	// check reports whether values can be written.
+	// check returns an error if the values cannot be encoded.
 	check func() error
 	// ended is set once all records that the topic will ever get are published.
 	ended atomic.Bool

@@ -37,9 +37,9 @@ const (
 )
 
 const (
-	// mostKeyBytes bounds the map of one key, which has to fit into the working copy.
+	// mostKeyBytes limits the size of one key's map, which has to fit into the working copy.
 	mostKeyBytes = 32 << 20
-	// entryBytes is about what an entry takes in state, beside its value.
+	// entryBytes is the approximate overhead of an entry in state, in addition to its value.
 	entryBytes = 64
 	// farAhead is how far a timestamp must be ahead of the clock to count as wrong. Such a record could wait for ever.
 	farAhead = 24 * time.Hour
@@ -69,7 +69,7 @@ func Open(op *chain.Operator, strictTime bool) (chain.Waiting, error) {
 	return &queue{op: op, entries: entries}, nil
 }
 
-// keyOf returns the start of the keys of one kind and time. It is valid until the next call.
+// keyOf returns the prefix of the map keys with one kind and time. The result is valid until the next call.
 func (q *queue) keyOf(kind byte, at int64) []byte {
 	q.key = append(q.key[:0], kind)
 	q.key = binary.BigEndian.AppendUint64(q.key, uint64(at)^1<<63)
@@ -169,7 +169,8 @@ func (q *queue) Blocks(at int64) (bool, error) {
 	return blocked && !isFarAhead(at), nil
 }
 
-// isFarAhead asks the real clock, since that of a test may begin in 1970.
+// isFarAhead reports whether a timestamp is more than farAhead in the future. It uses the real clock, because a test's clock may
+// begin in 1970.
 func isFarAhead(at int64) bool { return at > time.Now().Add(farAhead).UnixMilli() }
 
 // BlocksAgain implements chain.Waiting.
@@ -229,7 +230,8 @@ func (q *queue) forgetPastTimers() error {
 	}
 }
 
-// next returns the key of the first record if its turn has come, and otherwise "". forced is set if a timer is still before it.
+// next returns the map key of the first record if that record may be released, and otherwise "". forced is set if the record is
+// released although an earlier timer is still pending.
 func (q *queue) next() (e workingcopy.Entry, key string, forced bool, err error) {
 	e, timers, records, err := q.sorted()
 	switch {
@@ -284,7 +286,7 @@ func (q *queue) Take(argument int) (*chain.WaitingRecord, error) {
 // Earliest implements chain.Waiting.
 func (q *queue) Earliest() (at int64, found bool) {
 	_, _, records, err := q.sorted()
-	if err != nil || len(records) == 0 { // whoever reads the records gets the error
+	if err != nil || len(records) == 0 { // the next read of the records reports the error
 		return math.MaxInt64, false
 	}
 	return timeOf(records[0]), true

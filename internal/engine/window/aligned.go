@@ -41,12 +41,12 @@ func Later(at, duration int64) int64 {
 // each window consists of whole slices. It is not safe for concurrent use.
 type Aligned struct {
 	size, slide, offset int64
-	// step is the length of a slice, but for those in which a clock is set.
+	// step is the length of a slice, except for slices that contain a change of the zone's UTC offset.
 	step int64
 	zone *time.Location
-	// months is the length of a window of the calendar, or 0.
+	// months is the length of a calendar window in months, or 0.
 	months time.Month
-	// slice and window are those that were found last.
+	// slice and window cache the results of the last lookups.
 	slice, window Window
 }
 

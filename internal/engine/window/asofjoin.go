@@ -13,8 +13,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// tableJoinAsOf joins each value with the row that its key had at the time of the value, once the watermark has reached that time. If data
-// time has not, the value stays, flagged, and is joined again when its row changes.
+// tableJoinAsOf joins each value with the row that its key had at the time of the value, once the watermark has reached that time.
+// If data time has not reached it yet, the value stays in state with a flag, and is joined again if its row changes.
 type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
@@ -22,13 +22,15 @@ type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	op      *chain.Operator
 	time    *chain.TimerService
 	waiting *timeline[L]
-	// rows are versions: a list of one row, or of none where the key was deleted. Those that came as provisional have a number above 0.
+	// rows holds the versions of the key's row. Each version is a list of one row, or an empty list if the key was deleted.
+	// Provisional versions have a number above 0.
 	rows   *timeline[[]R]
 	inputs *provisional.Inputs
 	stamps *provisional.Results
 }
 
-// joinTimers starts the name of a timer for values that have arrived behind the watermark. Their time follows it.
+// joinTimers is the prefix of the name of a timer for values that have arrived behind the watermark. The rest of the name is their
+// timestamp.
 const joinTimers = "join:"
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
@@ -49,7 +51,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) 
 	return err
 }
 
-// admit looks at the current value, and takes back its earlier versions.
+// admit classifies the current value, and withdraws its earlier versions.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) admit(at int64) (provisional.Admission, error) {
 	j.stamps.Begin()
 	a, err := j.inputs.Admit(at)
@@ -66,7 +68,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		return err
 	}
 	if a.Late || at <= j.time.DataTime() {
-		chain.Late(j.op, "", LeftState, v) // the row of its time may be gone
+		chain.Late(j.op, "", LeftState, v) // the row for that time may already be discarded
 		return nil
 	}
 	n, err := j.waiting.append(at, 0, v)
@@ -81,7 +83,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 	case a.Provisional:
 		return j.joinAtOnce(timed[L]{at, n, v}, out)
 	}
-	// The row of its time may be in the same backlog, so it waits for whichever time moves first.
+	// The row for the value's time may be in the same backlog, so the value waits until the watermark or data time advances.
 	j.op.NoticeBehindWatermark("results are not taken back if the row of their time comes later")
 	return errors.Join(j.time.Set(slot.DataTime, at, true), j.time.Named(joinTimers+strconv.FormatInt(at, 10)).RegisterEventTimeTimer(Later(reached, 1)))
 }
@@ -125,7 +127,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[O
 	if err = errors.Join(err, j.rows.put(at, n, version), j.rowChanged(at)); err != nil {
 		return err
 	}
-	return errors.Join(j.time.RegisterEventTimeTimer(at), j.stamps.End()) // the timer gives up the row before
+	return errors.Join(j.time.RegisterEventTimeTimer(at), j.stamps.End()) // the timer discards the previous row
 }
 
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) noticeLateRow(at int64) {
@@ -138,7 +140,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) noticeLateRow(at int64) {
 		slot.ShownTime(at), slot.ShownTime(j.time.DataTime())))
 }
 
-// rowChanged asks to revise the results of the values for which the row of a time counts.
+// rowChanged schedules a revision of the values that are joined with the row version at the given time.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowChanged(at int64) error {
 	through := j.time.CurrentWatermark()
 	if at > through || !j.op.Runtime.Withdraws() {
@@ -159,7 +161,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowChanged(at int64) error {
 	})
 }
 
-// revise asks to join the values of a time at the end of the batch, including those that have been joined.
+// revise schedules a join of the values with one timestamp at the end of the batch, including values that have already been joined.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) revise(at int64) error {
 	return j.op.Time.Set(slot.DataTime, slot.Earliest, revisionTimers+strconv.FormatInt(at, 10), true)
 }
@@ -235,7 +237,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinNamed(name string, out *chain.Col
 	return j.joinAll(at, at, revises, out)
 }
 
-// reach joins the values of a time. If data time has passed it, it gives up all that is not needed for later values.
+// reach joins the values with one timestamp. If data time has passed that timestamp, it discards everything that later values do
+// not need.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[OUT]) error {
 	if at > j.time.DataTime() {
 		return errors.Join(j.joinAll(at, at, false, out), j.time.Set(slot.DataTime, at, true))
@@ -246,7 +249,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 	return j.giveUp(at)
 }
 
-// joinAll joins the values of some times that wait, and with again those that have been joined too.
+// joinAll joins the waiting values in a range of time. If again is set, it also joins the values that have already been joined.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, out *chain.Collector[OUT]) error {
 	values, err := j.waiting.between(from, to)
 	if err != nil {
@@ -281,7 +284,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) keepJoined(w timed[L]) error {
 	return errors.Join(j.waiting.remove(w.at, w.n), j.waiting.put(w.at, w.n|flagged, w.v), j.time.Set(slot.DataTime, w.at, true))
 }
 
-// emit joins one value. joined is set if that has happened before, and revises if the result may replace an earlier one.
+// emit joins one value. joined is set if the value has been joined before, and revises is set if the result may replace an earlier
+// one.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool, out *chain.Collector[OUT]) error {
 	row, err := j.rowAt(w.at)
 	if err != nil || row == nil && !j.join.LeftOuter {
@@ -300,7 +304,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool
 	return j.join.emit(j.op, w.v, row, at, nil, out)
 }
 
-// giveUp keeps only the newest version of the row up to a time, and not even that if it is a deletion.
+// giveUp discards all versions of the row up to a time, except the newest. It discards the newest too if that is a deletion.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) giveUp(through int64) error {
 	versions, err := j.rows.between(chain.BeginOfTime, through)
 	if err != nil {

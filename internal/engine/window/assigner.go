@@ -12,11 +12,11 @@ import (
 type Assigner struct {
 	kind              windowKind
 	processing        bool
-	size, slide       time.Duration // of sessions the size is the gap
+	size, slide       time.Duration // for sessions, size is the gap
 	Offset            time.Duration
 	Zone              *time.Location
 	counted, interval int64
-	// months is the length of windows of the calendar. With weeks, the offset counts from Monday.
+	// months is the length of calendar windows in months. For weeks, the offset counts from Monday.
 	months int
 	weeks  bool
 }
@@ -44,7 +44,7 @@ func Sessions(gap time.Duration, processing bool) Assigner {
 	return Assigner{kind: bySession, size: gap, processing: processing}
 }
 
-// Counted returns windows of the last size values of a key, one after every slide values.
+// Counted returns count windows. After every slide values of a key, a window covers that key's last size values.
 func Counted(size, slide int) Assigner {
 	return Assigner{kind: byCount, counted: int64(size), interval: int64(slide)}
 }

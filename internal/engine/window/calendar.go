@@ -9,7 +9,7 @@ const (
 	week = 7 * 24 * time.Hour
 	// firstMonday is the time from the start of 1970 to its first Monday.
 	firstMonday = 4 * 24 * time.Hour
-	// shortestMonth bounds the offset of months, so that each window begins in its own month.
+	// shortestMonth limits the offset of monthly windows, so that each window begins in its own month.
 	shortestMonth = 28 * 24 * time.Hour
 )
 
@@ -21,7 +21,7 @@ func Months(months int, processing bool) Assigner {
 	return Assigner{months: months, processing: processing}
 }
 
-// newMonths returns windows of months in a zone, or in UTC if zone is nil. They begin later by offset, on the zone's clock.
+// newMonths returns monthly windows in a zone, or in UTC if zone is nil. offset shifts their start in local time.
 func newMonths(months int, offset time.Duration, zone *time.Location) (*Aligned, error) {
 	switch {
 	case months != 1 && months != 3 && months != 12:
@@ -39,14 +39,15 @@ func newMonths(months int, offset time.Duration, zone *time.Location) (*Aligned,
 	return a, err
 }
 
-// monthsAt returns the months that contain t. Like days, they begin when the clock first shows their start, or leaves it out.
+// monthsAt returns the window of months that contains t. Like a day, such a window begins when the local clock first shows its
+// start, or skips over it.
 func (a *Aligned) monthsAt(t int64) Window {
 	year, month, _ := time.UnixMilli(t + a.utcOffset(t) - a.offset).UTC().Date()
 	begin := func(month time.Month) int64 {
 		return a.shows(time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli() + a.offset)
 	}
 	month -= (month - time.January) % a.months
-	if begin(month+a.months) <= t { // the clock was set back into the months before
+	if begin(month+a.months) <= t { // the clock was set back into the previous window
 		month += a.months
 	}
 	return Window{begin(month), begin(month + a.months)}

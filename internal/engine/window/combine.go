@@ -53,7 +53,7 @@ func (c *combiner[T, ACC, OUT]) Accumulate(dst, old []byte, v T) ([]byte, error)
 	return c.contents.Accumulate(dst, old, v, 0)
 }
 
-// takeCombined takes a record that stands for several values, of which v is the first.
+// takeCombined handles a combined record, which represents several values. v is the first of them.
 func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	inTime, err := false, error(nil)
 	if c.Form == w.op.Node.BuiltIn.Combining.Form {

@@ -22,11 +22,11 @@ type Contents[T, V any] interface {
 	Merge(dst []byte, parts []Part) ([]byte, error)
 	// SetAside returns the stored form of a provisional value, which stays out of all accumulators until it is final.
 	SetAside(v T) ([]byte, error)
-	// Include is Accumulate for a value that was set aside.
+	// Include is like Accumulate, for a value that was set aside.
 	Include(dst, old []byte, in provisional.Input) ([]byte, error)
-	// Result returns the result for parts and provisional inputs, which hold the values at the positions from (inclusive) to (exclusive).
+	// Result returns the result for parts and provisional inputs. Together they hold the values whose positions are in [from, to).
 	Result(parts []Part, inputs []provisional.Input, from, to int64) (V, error)
-	// Drop deletes the values at those positions.
+	// Drop deletes the values whose positions are in [from, to).
 	Drop(from, to int64) error
 }
 
@@ -66,7 +66,8 @@ func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in pro
 type Aggregated[T, ACC, OUT any] struct {
 	Fn    aggregate.Function[T, ACC, OUT]
 	codec statecodec.Codec[ACC]
-	// values is set if provisional inputs are kept as they are. A program whose windows never merge may have a Merge that does nothing.
+	// values is set if provisional inputs are stored as values instead of accumulators. A program whose windows never merge may
+	// have a Merge that does nothing.
 	values *statecodec.Codec[T]
 }
 
@@ -256,7 +257,7 @@ func (l *Listed[T]) Accumulate(dst, old []byte, v T, place int64) ([]byte, error
 	return binary.LittleEndian.AppendUint64(dst, n+1), l.values.add(place, n, v)
 }
 
-// counted returns an accumulator that counts.
+// counted decodes an accumulator that holds a count.
 func counted(acc []byte) uint64 {
 	if acc == nil {
 		return 0

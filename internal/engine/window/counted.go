@@ -41,10 +41,10 @@ func (c *countWindows[T, V]) take(v T) (bool, error) {
 	return true, c.Save(parts)
 }
 
-// complete gives the result of the newest values, and returns the blocks that the next one needs.
+// complete emits the result for the newest values, and returns the blocks that the next window needs.
 func (c *countWindows[T, V]) complete(parts []Part, number int64) ([]Part, error) {
 	for len(parts) > 0 && parts[0].Start < number-c.size {
-		parts = parts[1:] // more than the slide leaves: of larger slides than windows
+		parts = parts[1:] // drop blocks before the window, as when the slide is larger than the size
 	}
 	w := Window{Start: parts[0].first, End: parts[0].last + 1}
 	for _, p := range parts {

@@ -12,8 +12,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// intervalJoin joins values whose times are not too far apart. Each is kept until data time says that no partner can come any more. A left
-// value without a partner is emitted as soon as the watermark says so, and is withdrawn if a partner comes after all.
+// intervalJoin joins values whose timestamps are within an interval of each other. Each value is stored until data time shows that
+// no partner can arrive. A left value without a partner is emitted as soon as the watermark passes its interval, and is withdrawn
+// if a partner arrives after all.
 //
 // A provisional value is kept among the others. Its withdrawal removes it, and withdraws its pairs.
 type intervalJoin[K, L, R, OUT any] struct {
@@ -23,7 +24,7 @@ type intervalJoin[K, L, R, OUT any] struct {
 	time         *chain.TimerService
 	left         *timeline[L]
 	right        *timeline[R]
-	// alone are the left values that had no right one yet, of a left join. Only its keys count.
+	// alone holds the left values of a left join that have no partner yet. Only its keys are used.
 	alone  *timeline[bool]
 	strict bool
 	// leftSpan and rightSpan are how long after its own time a value expires.
@@ -32,11 +33,11 @@ type intervalJoin[K, L, R, OUT any] struct {
 	rightKept int64
 	inputs    *provisional.Inputs
 	stamps    *provisional.Results
-	// Values are given up at multiples of step, so that not every value needs a timer.
+	// Values are discarded at multiples of step, so that not every value needs a timer.
 	step int64
 }
 
-// givenUpIn is in how many steps the values of an interval are given up.
+// givenUpIn is the number of steps in which the values of one interval are discarded.
 const givenUpIn = 8
 
 // NewIntervalJoin returns the function of a join that matches right values from lower to upper after the time of a left value.
@@ -88,7 +89,8 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	return nil
 }
 
-// expireAt sets a timer for the expiry of a value. It follows data time if event timers up to passed have fired.
+// expireAt sets a timer for the expiry of a value. passed is the time up to which event timers have fired. If the expiry is not
+// after passed, the timer follows data time.
 func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	if rest := floorMod(at, j.step); rest != 0 {
 		at += j.step - rest
@@ -103,11 +105,11 @@ func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 type arrival struct {
 	provisional.Admission
 	at int64
-	// keep is set if a partner may still come for it.
+	// keep is set if a partner may still arrive for the value.
 	keep bool
 }
 
-// admit looks at the current value, and takes back its earlier versions.
+// admit classifies the current value, and withdraws its earlier versions.
 func (j *intervalJoin[K, L, R, OUT]) admit(span int64) (a arrival, err error) {
 	j.stamps.Begin()
 	a.at = j.time.Timestamp()
@@ -181,7 +183,8 @@ func (j *intervalJoin[K, L, R, OUT]) leaveAlone(at int64, n uint64, promptly boo
 	case j.strict:
 		return nil
 	}
-	// Its partner is probably in the same backlog. It waits as long as a value of now would, unless data time decides sooner.
+	// The value's partner is probably in the same backlog. The value waits as long as a value at the current watermark would,
+	// unless data time decides sooner.
 	return j.time.RegisterEventTimeTimer(Later(reached, max(j.upper, 1)))
 }
 
@@ -208,7 +211,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 			return err
 		}
 	} else if withdrawn != nil {
-		right.n = j.op.Runtime.NextNumber() // its pairs get stamps, whose origins must differ from those of other values of its time
+		right.n = j.op.Runtime.NextNumber() // its pairs get stamps, whose origins must differ from those of other values with the same time
 	}
 	for i := range others {
 		if err := j.emitPair(&others[i], &right, withdrawn[i], out); err != nil {
@@ -246,7 +249,7 @@ func (j *intervalJoin[K, L, R, OUT]) matchAll(lefts []timed[L]) (withdrawn map[i
 	return withdrawn, nil
 }
 
-// takeUnmatched makes sure that a left value does not stand without a partner, and reports whether that needed a withdrawal.
+// takeUnmatched removes a left value's status as unmatched, and reports whether an emitted result had to be withdrawn.
 func (j *intervalJoin[K, L, R, OUT]) takeUnmatched(at int64, n uint64) (withdrawn bool, err error) {
 	if !j.stamps.Stamps() || at+j.leftSpan > j.time.CurrentWatermark() || j.unmatchedAt(at) <= j.op.Time.Passed {
 		return false, j.alone.remove(at, n)
@@ -334,7 +337,7 @@ func (j *intervalJoin[K, L, R, OUT]) takeBackRight(at int64, n uint64) error {
 	})
 }
 
-// OnTimer removes withdrawn values, emits left values without a partner, and gives up expired values.
+// OnTimer removes withdrawn values, emits left values without a partner, and discards expired values.
 func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, _ K, out *chain.Collector[OUT]) error {
 	j.stamps.Begin()
 	withdrawn, _, err := j.inputs.OnTimer(timer)
@@ -377,7 +380,7 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 		o, found, err := j.left.get(place)
 		at := plainAt(j.unmatchedAt(o.at))
 		if timer.TimeDomain == slot.EventTime && at.Ms <= j.op.Time.Passed {
-			at.Ms = max(at.Ms, timer.Timestamp) // if the interval has become shorter, its own time would be late further on
+			at.Ms = max(at.Ms, timer.Timestamp) // if the interval has been shortened, the value's own time would be late downstream
 		}
 		if j.stamps.MayChange(at.Ms) {
 			at.Label = j.stamps.Label(unmatchedOrigin(o.at, o.n), false, false)
@@ -392,8 +395,8 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 	return nil
 }
 
-// expire drops the values of one side that have expired, and sets the timers of the next ones. Most have theirs already, but not if they were
-// kept for data time or the bounds have changed. passed is as in expireAt.
+// expire drops the expired values of one side, and sets the timers for the next values. Most values already have a timer, unless
+// they were kept for data time or the bounds have changed. See expireAt for passed.
 func expire[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *timeline[V], span, expired, passed int64) error {
 	from := int64(chain.BeginOfTime)
 	if expired > chain.BeginOfTime+max(span, 0) {

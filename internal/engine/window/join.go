@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Pairing makes one value of two that a join has matched.
+// Pairing combines two values that a join has matched into one result.
 type Pairing[L, R, OUT any] struct {
 	Join func(left L, right *R) (OUT, error)
 	// LeftOuter is set if Join is also called for a left value without a match.
@@ -25,8 +25,8 @@ func (f *Pairing[L, R, OUT]) put(left L, right *R, out *chain.Collector[OUT]) er
 	return err
 }
 
-// emit joins one pair, as a unit that fails on its own. at has the time and the label of the results. window is nil unless the join
-// has windows.
+// emit joins one pair, as a unit that can fail separately. at holds the time and the label of the results. window is nil unless the
+// join has windows.
 func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at chain.OutputTime, window *Window, out *chain.Collector[OUT]) error {
 	before := op.Task.OutputAt
 	defer op.Time.PutOutAt(before)
@@ -57,7 +57,7 @@ func plainAt(at int64) chain.OutputTime {
 // The first byte of a join's provisional input names its side.
 const leftSide, rightSide = 0, 1
 
-// storedAt returns the data of a provisional input whose value is in the timeline of a side, with a number.
+// storedAt encodes the data of a provisional input: the side whose timeline stores the value, and the value's number there.
 func storedAt(side byte, n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{side}, n) }
 
 // placeOf is the inverse of storedAt.

@@ -12,7 +12,8 @@ const rememberedMisses = 4096
 
 var missSeed = maphash.MakeSeed()
 
-// misses has the hashes of some recent keys whose values have found no row in a table. It is not state: it only serves a notice.
+// misses holds the hashes of some recent keys whose values have found no row in a table. It is not stored as state, and is used
+// only for a warning.
 type misses struct{ hashes *[rememberedMisses]uint64 }
 
 func (m *misses) add(key []byte) {
@@ -23,7 +24,7 @@ func (m *misses) add(key []byte) {
 	m.hashes[hash%rememberedMisses] = hash
 }
 
-// checkRow reports a row of the current key that a batch query would have joined with an earlier value.
+// checkRow warns the user if a batch query would have joined the current key's new row with an earlier value.
 func (m *misses) checkRow(op *chain.Operator) {
 	const kind = "row-after-value"
 	if m.hashes == nil {

@@ -11,11 +11,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// openWindows are the windows of the current key that are open: its state, its timers, and the results of the current call.
+// openWindows manages the open windows of the current key: their state, their timers, and the results of the current call.
 type openWindows[T, V any] struct {
 	StoredParts
 	contents Contents[T, V]
-	// deferred is the same as contents if that adds values later, and otherwise nil.
+	// deferred is the same object as contents if the contents defer adding values. Otherwise it is nil.
 	deferred DeferredContents
 	// typ is the type of the accumulators.
 	typ        string
@@ -25,18 +25,18 @@ type openWindows[T, V any] struct {
 	// revises is set if closed windows are kept until data time has passed them.
 	revises  bool
 	lateness int64
-	// grace is 1 for sessions that data time must pass by one more ms, because a value right after their last one still joins them.
+	// grace is 1 if data time must pass a session by one more ms, because a value right after the session's last ms still joins it.
 	grace int64
-	// closedThrough is the last ms of the newest window that an earlier version of the program has given up.
+	// closedThrough is the last ms of the newest window that an earlier version of the program has discarded.
 	closedThrough int64
-	every         int64 // ms between early results, 0: there are none
+	every         int64 // ms between early results, or 0 if there are none
 	results       []windowResult[V]
 	// inputs are the provisional values of the windows, and stamps withdraws their results.
 	inputs *provisional.Inputs
 	stamps *provisional.Results
-	// combined is the accumulator that the current record brings along, or nil.
+	// combined is the accumulator that the current combined record carries, or nil.
 	combined []byte
-	// acc and pair are used again.
+	// acc and pair are reusable buffers.
 	acc  []byte
 	pair [2]Part
 }
@@ -48,27 +48,30 @@ type windowResult[V any] struct {
 	occasion
 }
 
-// occasion says why a window gives a result.
+// occasion says why a window emits a result.
 type occasion struct {
 	// revision is nil for a first result.
 	revision *Revision
-	// early is set for an early result. optional is set for a revision that the window gives only because of its lateness or early results.
+	// early is set for an early result. optional is set for a revision that the window emits only because of its lateness or early
+	// results.
 	early, optional bool
 }
 
 var firstResult occasion
 
-// originOf returns the place that tells a window's results from those of the key's other windows.
+// originOf returns the place that distinguishes a window's results from the results of the key's other windows.
 func originOf(w Window) stamp.Place { return stamp.Place{w.Start, w.End} }
 
-// The type of accumulators is a part of the state's name: one of another type is another state, which nodes do not drop unasked.
+// windowsState is the prefix of the state's name, and the accumulator type is the rest. Changing the type therefore creates a
+// different state, and nodes do not drop the old state without permission.
 const windowsState = "windows-"
 
-// Names of timers. After revisionTimers comes the start of the window, unless it is a session. After earlyTimers comes a colon and the start
-// of the window if only its provisional inputs have changed.
+// Prefixes of timer names. revisionTimers is followed by the start of the window, unless the window is a session. earlyTimers is
+// followed by a colon and the start of the window if only the window's provisional inputs have changed.
 const earlyTimers, revisionTimers = "early", "revise:"
 
-// mostClosedParts is how many parts a key may keep only for revisions: each value of the key is copied with all of them.
+// mostClosedParts is how many parts a key may keep only for revisions. It is limited because every new value of the key copies all
+// its parts.
 const mostClosedParts = 1024
 
 func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]) (*openWindows[T, V], error) {
@@ -80,7 +83,8 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	o.Op.BuiltIn = true
 	if o.Op.Runtime != nil {
 		o.closedThrough = o.Op.Runtime.ClosedThrough(o.Op.UID)
-		// In a job of release 0.2.0, the watermark has given up windows with a late output. Their revisions would have only the new records.
+		// In a job from release 0.2.0, windows with a late output were discarded by the watermark. Their revisions would contain
+		// only the new records.
 		o.revises = o.revises && (plan.Late == nil || o.Op.Runtime.Withdraws())
 	}
 	if op.Runtime != nil && op.Runtime.Withdraws() && op.OwnLag() > o.lateness {
@@ -107,7 +111,7 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	return o, err
 }
 
-// at returns the time that counts for the current value, and reached the newest ms that is over.
+// at returns the time that assigns the current value to its windows. reached returns the newest ms that has fully passed.
 func (o *openWindows[T, V]) at() int64 {
 	if o.processing {
 		return o.time.CurrentProcessingTime()
@@ -122,7 +126,7 @@ func (o *openWindows[T, V]) reached() int64 {
 	return o.time.CurrentWatermark()
 }
 
-// horizon returns the time by which windows are given up.
+// horizon returns the current time against which windows expire.
 func (o *openWindows[T, V]) horizon() int64 {
 	if !o.revises {
 		return o.reached()
@@ -134,12 +138,12 @@ func (o *openWindows[T, V]) horizon() int64 {
 	return data - o.grace
 }
 
-// givenUp reports whether records are late for a window, by a time that is not after the horizon.
+// givenUp reports whether a window has expired by the time at, so that records for it are late. at must not be after the horizon.
 func (o *openWindows[T, V]) givenUp(w Window, at int64) bool {
 	return w.GivenUp(at, o.lateness) || w.MaxTime() <= o.closedThrough
 }
 
-// expiry returns the time at which a window is given up.
+// expiry returns the time at which a window is discarded.
 func (o *openWindows[T, V]) expiry(w Window) int64 {
 	return Later(w.MaxTime(), o.lateness)
 }
@@ -157,7 +161,7 @@ func (o *openWindows[T, V]) keepUntil(expiry int64) error {
 // closedParts are the parts of a key that are kept only for revisions.
 type closedParts struct {
 	parts, bytes int
-	// first is the earliest of their expiries.
+	// first is the earliest expiry of those parts.
 	first int64
 }
 
@@ -172,7 +176,8 @@ func (c *closedParts) add(parts []Part, expiry int64) {
 	}
 }
 
-// keep sets the timer that gives up the first of the closed parts, and asks for room if they are too many.
+// keep sets the timer that discards the first closed part. If there are too many closed parts, it asks the host to advance data
+// time.
 func (o *openWindows[T, V]) keep(closed closedParts) error {
 	if closed.parts == 0 {
 		return nil
@@ -183,20 +188,20 @@ func (o *openWindows[T, V]) keep(closed closedParts) error {
 	return o.keepUntil(closed.first)
 }
 
-// add takes a value into a part.
+// add adds a value to a part.
 func (o *openWindows[T, V]) add(p *Part, v T, place int64) (err error) {
 	o.acc, err = o.accumulate(o.acc[:0], p.Acc, v, place)
 	p.Acc = o.acc
 	return err
 }
 
-// include takes a provisional input into a part, once it is final.
+// include adds a provisional input to a part, once the input is final.
 func (o *openWindows[T, V]) include(p *Part, in provisional.Input) (err error) {
 	p.Acc, err = o.contents.Include(nil, p.Acc, in)
 	return err
 }
 
-// complete gives the result of a window of time, if it has a value. parts are those that are stored for it.
+// complete emits the result of a time window, unless the window is empty. parts are the window's stored parts.
 func (o *openWindows[T, V]) complete(w Window, parts []Part, why occasion) error {
 	inputs, err := o.inputs.Between(w.Start, w.MaxTime())
 	if err != nil || len(parts)+len(inputs) == 0 {
@@ -205,12 +210,12 @@ func (o *openWindows[T, V]) complete(w Window, parts []Part, why occasion) error
 	return o.give(w, parts, inputs, w.Start, w.End, why)
 }
 
-// withdraw takes back the results that a window has given so far.
+// withdraw retracts the results that a window has emitted so far.
 func (o *openWindows[T, V]) withdraw(w Window) { o.stamps.Withdraw(originOf(w), w.MaxTime()) }
 
-// give adds the result of a window. If that cannot be computed, only this result fails.
+// give computes the result of a window, and queues it for output. If the computation fails, only this result fails.
 func (o *openWindows[T, V]) give(w Window, parts []Part, inputs []provisional.Input, from, to int64, why occasion) error {
-	if f := o.deferred; f != nil { // a value that cannot be added fails itself
+	if f := o.deferred; f != nil { // a value that cannot be added fails as its own record
 		if err := f.Settle(); err != nil {
 			return err
 		}
@@ -239,7 +244,7 @@ func (o *openWindows[T, V]) give(w Window, parts []Part, inputs []provisional.In
 	return err
 }
 
-// wake sets a timer for when a ms is over.
+// wake sets a timer that fires once the given ms has passed.
 func (o *openWindows[T, V]) wake(over int64) error {
 	if o.processing {
 		return o.time.RegisterProcessingTimeTimer(over + 1)
@@ -247,7 +252,7 @@ func (o *openWindows[T, V]) wake(over int64) error {
 	return o.time.RegisterEventTimeTimer(over)
 }
 
-// change notes that early results are to have a part.
+// change marks a part as changed, so that the next early results include it.
 func (o *openWindows[T, V]) change(parts []Part, i int) error {
 	if o.every == 0 || parts[i].changed {
 		return nil
@@ -256,7 +261,7 @@ func (o *openWindows[T, V]) change(parts []Part, i int) error {
 	return o.earlyAt(o.early)
 }
 
-// inputsPerSecond is the number of a key's provisional inputs for which its early results are a second apart, at least.
+// inputsPerSecond is the number of provisional inputs of a key at which its early results are at least one second apart.
 const inputsPerSecond = 20_000
 
 // earlyInterval returns the ms between the early results of a key. Each result reads all provisional inputs, so many of them make early

@@ -30,30 +30,31 @@ type operator[K, T, V, OUT any] struct {
 // Finisher emits the result of a window.
 type Finisher[K, V, OUT any] func(key K, w Window, value V, out *chain.Collector[OUT]) error
 
-// windowsOf has the rules in which slices, sessions and count windows differ. Their results go to openWindows.
+// windowsOf holds the behaviour that differs between sliced, session and count windows. Their results go to openWindows.
 type windowsOf[T any] interface {
-	// take adds a value. It returns false if it is late.
+	// take adds a value. It returns false if the value is late.
 	take(v T) (inTime bool, err error)
-	// over emits the windows that are complete at the given ms, and forgets the parts that are no longer needed. With byData it only
-	// forgets.
+	// over emits the windows that are complete at the given ms, and drops the parts that are not needed any more. If byData is set,
+	// it only drops parts.
 	over(at int64, byData bool) error
-	// revised gives the pending revision that a timer names.
+	// revised emits the pending revision that a timer names.
 	revised(window string) error
 	// soFar emits early results of the open windows that have changed. window is the rest of the timer's name after earlyTimers.
 	soFar(window string) error
 }
 
-// eventWindows are windows of event time, which take provisional values too.
+// eventWindows are event-time windows, which also accept provisional values.
 type eventWindows interface {
 	// skips reports whether a time is between two windows.
 	skips(at int64) bool
-	// admits reports whether a value of a time would be in a window that is not given up.
+	// admits reports whether a value with this timestamp belongs to a window that has not expired.
 	admits(at int64) bool
 	// hasInputs reports whether a time has provisional inputs, for inputsChanged. Windows that do not care report false.
 	hasInputs(at int64) (bool, error)
-	// inputsChanged sees to the results of a time whose provisional inputs have changed. had is set if that time had any before.
+	// inputsChanged updates the results for a timestamp whose provisional inputs have changed. had is set if that timestamp had
+	// provisional inputs before.
 	inputsChanged(at int64, had bool) error
-	// fold adds a provisional input for good, which changes no result.
+	// fold adds a provisional input to the accumulators permanently. This changes no result.
 	fold(in provisional.Input) error
 }
 
@@ -119,7 +120,7 @@ func (w *operator[K, T, V, OUT]) takeValue(v T) (inTime bool, err error) {
 	return inTime, err
 }
 
-// takeLabeled takes a value that follows from a provisional or revised result.
+// takeLabeled handles a value that derives from a provisional or revised result.
 func (w *operator[K, T, V, OUT]) takeLabeled(v T, label *slot.Label) (inTime bool, err error) {
 	at := w.open.time.Timestamp()
 	switch kind, timed := w.kind.(eventWindows); {
@@ -135,7 +136,8 @@ func (w *operator[K, T, V, OUT]) takeLabeled(v T, label *slot.Label) (inTime boo
 	return w.kind.take(v)
 }
 
-// takeProvisional keeps a value apart, in the place of its earlier versions. One that cannot be kept is taken as final.
+// takeProvisional stores a provisional value separately, replacing its earlier versions. A value that cannot be stored is treated
+// as final.
 func (w *operator[K, T, V, OUT]) takeProvisional(kind eventWindows, v T, at int64) (inTime bool, err error) {
 	o := w.open
 	had, err := kind.hasInputs(at)
@@ -173,13 +175,13 @@ func (w *operator[K, T, V, OUT]) takeLate(v T) error {
 	return nil
 }
 
-// putOut emits the results that there are, and then the withdrawals. Each result fails on its own.
+// putOut emits the queued results, and then the withdrawals. Each result is a unit that can fail separately.
 func (w *operator[K, T, V, OUT]) putOut(key K) error {
 	t := w.op.Task
 	outer, outerAt := t.Revision, t.OutputAt
 	defer func() { t.Revision, t.OutputAt = outer, outerAt }()
 	for _, r := range w.open.results {
-		if w.plan.Assigner.kind != byCount { // which are complete with the record in hand
+		if w.plan.Assigner.kind != byCount { // count windows are completed by the current record
 			w.op.Time.PutOutAt(chain.OutputTime{Ms: r.window.MaxTime(), Set: true, Label: w.labelOf(r.window, r.occasion)})
 		}
 		t.Revision = r.revision
@@ -219,7 +221,7 @@ func (w *operator[K, T, V, OUT]) labelOf(window Window, why occasion) *slot.Labe
 	return slot.Revised
 }
 
-// noticeRevision reports the first revision.
+// noticeRevision tells the user about the first revision.
 func (w *operator[K, T, V, OUT]) noticeRevision(window Window) {
 	op := w.op
 	if op.Runtime.Noticed(op.UID, "revised") {

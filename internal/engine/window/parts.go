@@ -10,9 +10,9 @@ import (
 
 // Part is the stored accumulator for some values of a key: a slice of time, a session, or a block of counted values.
 type Part struct {
-	// Start and end are its time, or the numbers of its values; of a slice, which has an end by itself, end is 0.
+	// Start and end are the part's range of time, or of value numbers. For a slice, end is 0, because it follows from Start.
 	Start, end int64
-	// first and last are the times of values that are counted.
+	// first and last are the timestamps of the first and the last value in a block of a count window.
 	first, last int64
 	// changed is set if no early result has the part's current value. For a session that the watermark has closed, it means that a
 	// revision is pending.
@@ -26,10 +26,11 @@ type Part struct {
 //
 //	start * 2 + changed, 8 bytes | end, 8 bytes, not of slices | first and last, 16 bytes, of counted values | accumulator
 //
-// An accumulator that is not a number is preceded by its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which is what
-// the working copy keeps beside its key.
+// An accumulator that is not a number is preceded by its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which
+// the working copy stores inline with the key.
 //
-// After the sessions come those whose results a revision is to replace, with start and end swapped and an empty accumulator.
+// After the current sessions come the sessions whose results a revision will replace. They are stored with start and end swapped,
+// and with an empty accumulator.
 type PartFormat struct {
 	numbers bool
 	fields  int
@@ -82,14 +83,15 @@ func (f PartFormat) append(dst []byte, p Part) []byte {
 	return append(dst, p.Acc...)
 }
 
-// IsReplaced reports whether a part is only the note of a session that a revision is to replace.
+// IsReplaced reports whether a part merely records a session that a revision will replace.
 func (f PartFormat) IsReplaced(p Part) bool {
 	return p.end < p.Start && f.fields == sessionFields
 }
 
 const sessionFields = 2
 
-// find returns where the accumulator of a slice begins, in parts that have numbers and have not changed; below 0: there is none.
+// find returns the offset of a slice's accumulator in b, or a negative number if there is none. It searches only unchanged parts
+// with numeric accumulators.
 func (f PartFormat) find(b []byte, start int64) int {
 	for at := len(b) - 2*NumberBytes; at >= 0; at -= 2 * NumberBytes {
 		if int64(binary.LittleEndian.Uint64(b[at:])) == start<<1 {

@@ -9,12 +9,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 )
 
-// sessionWindows are windows that end when nothing comes for a while.
+// sessionWindows are windows that end when a key has had no value for a given gap.
 //
-// The parts are the sessions that the final values make. Provisional inputs may join several parts, so the sessions that give results are
-// worked out from both. A session that changes after it has given a result leaves a note of its former shape, until a result replaces that.
+// The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
+// emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
+// state until a new result replaces the old one.
 //
-// A session that becomes longer keeps its timer, which sets another one when it fires too early.
+// A session that grows keeps its timer. When that timer fires too early, it sets another.
 type sessionWindows[T, V any] struct {
 	*openWindows[T, V]
 	gap  int64
@@ -38,7 +39,7 @@ func (s *sessionWindows[T, V]) load() ([]Part, []Window, error) {
 	return parts, sessions, err
 }
 
-// withInputs returns the sessions that parts make with the provisional inputs.
+// withInputs returns the sessions that the parts form together with the provisional inputs.
 func (s *sessionWindows[T, V]) withInputs(parts []Part) ([]Window, error) {
 	if !s.inputs.Exist() {
 		return s.sessionsOf(parts, nil), nil
@@ -47,7 +48,7 @@ func (s *sessionWindows[T, V]) withInputs(parts []Part) ([]Window, error) {
 	return s.sessionsOf(parts, times), err
 }
 
-// sessionsOf returns the sessions that parts make with values at some times.
+// sessionsOf returns the sessions that the parts form together with values at the given times.
 func (s *sessionWindows[T, V]) sessionsOf(parts []Part, times []int64) []Window {
 	s.open = s.open[:0]
 	for _, p := range parts {
@@ -116,12 +117,13 @@ func (s *sessionWindows[T, V]) take(v T) (bool, error) {
 	return true, s.complete(w, within(parts, w), why)
 }
 
-// onlyGrows reports whether a value of a time changes nothing but the end and the accumulator of the newest session, as most values do.
+// onlyGrows reports whether a value with this timestamp changes nothing but the end and the accumulator of the newest session, as
+// most values do.
 func (s *sessionWindows[T, V]) onlyGrows(newest Window, at, reached int64) bool {
 	return newest.Start <= at && at <= newest.End && newest.MaxTime() > max(reached, s.closedThrough) && s.every == 0 && !s.inputs.Exist()
 }
 
-// supersede notes that some sessions become part of w. awake reports that one of them has a timer that serves w.
+// supersede notes that some sessions are merged into w. awake is true if one of them already has a timer that w can use.
 func (s *sessionWindows[T, V]) supersede(parts []Part, sessions []Window, w Window, reached int64) (awake bool, err error) {
 	next := s.next(w, reached)
 	for _, was := range sessions {
@@ -144,7 +146,8 @@ func hasChanged(parts []Part) bool {
 
 func (w Window) overlaps(other Window) bool { return w.Start < other.End && other.Start < w.End }
 
-// note remembers that the result of a session is to be replaced. That has to happen before operators downstream take it for final.
+// note records that the result of a session must be replaced. The replacement has to happen before downstream operators treat that
+// result as final.
 func (s *sessionWindows[T, V]) note(was Window) error {
 	if !slices.Contains(s.replaced, was) {
 		s.replaced = append(s.replaced, was)
@@ -155,7 +158,7 @@ func (s *sessionWindows[T, V]) note(was Window) error {
 	return s.keepUntil(s.expiry(was))
 }
 
-// partOf makes one part of those that a value of a time joins, or adds an empty one.
+// partOf merges the parts that a value with this timestamp joins into one part. If there are none, it adds an empty part.
 func (s *sessionWindows[T, V]) partOf(parts []Part, at, reached int64) (_ []Part, i int, err error) {
 	w := s.alone(at)
 	for i < len(parts) && parts[i].end < w.Start {
@@ -201,7 +204,7 @@ func (s *sessionWindows[T, V]) inputsChanged(at int64, had bool) error {
 	if _, err := s.supersede(parts, sessions[first:end], whole, reached); err != nil {
 		return err
 	}
-	for _, w := range s.sessionsOf(parts, times) { // a withdrawal may leave several, or none
+	for _, w := range s.sessionsOf(parts, times) { // a withdrawal may leave several sessions, or none
 		if w.overlaps(whole) {
 			err = errors.Join(err, s.renew(w, reached))
 		}
@@ -212,8 +215,8 @@ func (s *sessionWindows[T, V]) inputsChanged(at int64, had bool) error {
 	return errors.Join(err, s.Save(parts))
 }
 
-// renew schedules the next result of a session whose provisional inputs have changed. A note of the session's own shape marks it as
-// stale.
+// renew schedules the next result of a session whose provisional inputs have changed. A note with the session's own bounds marks it
+// as stale.
 func (s *sessionWindows[T, V]) renew(w Window, reached int64) (err error) {
 	switch {
 	case w.Fires(reached):
@@ -242,7 +245,7 @@ func (s *sessionWindows[T, V]) fold(in provisional.Input) error {
 	return s.Save(parts)
 }
 
-// takeReplaced withdraws the noted sessions that w replaces, and returns them as a revision; nil if there are none.
+// takeReplaced withdraws the noted sessions that w replaces, and returns them as a revision. It returns nil if there are none.
 func (s *sessionWindows[T, V]) takeReplaced(w Window) (revision *Revision) {
 	s.replaced = slices.DeleteFunc(s.replaced, func(was Window) bool {
 		if !was.overlaps(w) {
@@ -259,7 +262,7 @@ func (s *sessionWindows[T, V]) takeReplaced(w Window) (revision *Revision) {
 	return revision
 }
 
-// next returns the first ms after reached with which something of a session is over.
+// next returns the first ms after reached at which a session closes or expires.
 func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	if !w.Fires(reached) {
 		return w.MaxTime()
@@ -267,7 +270,7 @@ func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	return s.expiry(w)
 }
 
-// emit gives the result of a session in the place of those that it replaces. why.revision is used if there are none.
+// emit emits the result of a session, as a revision of the sessions that it replaces. If it replaces none, why.revision is used.
 func (s *sessionWindows[T, V]) emit(parts []Part, w Window, why occasion) error {
 	own := within(parts, w)
 	for i := range own {
@@ -303,7 +306,7 @@ func (s *sessionWindows[T, V]) revised(string) error {
 	return s.Save(parts)
 }
 
-// finish gives the result of a session that the watermark has just reached.
+// finish emits the result of a session that the watermark has just reached.
 func (s *sessionWindows[T, V]) finish(parts []Part, w Window) error {
 	if s.every > 0 && !s.isStale(parts, w) {
 		s.replaced = append(s.replaced, w)
@@ -317,7 +320,7 @@ func (s *sessionWindows[T, V]) outlives(w Window, dataTime int64) bool {
 		slices.ContainsFunc(s.replaced, func(was Window) bool { return was.overlaps(w) && s.expiry(was) <= dataTime })
 }
 
-// standIn gives the result of an open session so far, so that no table is left without a row for it.
+// standIn emits the result so far of an open session, so that no table is left without a row for that session.
 func (s *sessionWindows[T, V]) standIn(parts []Part, w Window) error {
 	if err := s.emit(parts, w, occasion{early: s.every > 0, optional: s.every > 0}); err != nil || s.every > 0 {
 		return err
@@ -344,7 +347,7 @@ func (s *sessionWindows[T, V]) over(at int64, byData bool) error {
 	return s.tidy(parts, sessions, at, byData)
 }
 
-// tidy drops the sessions that are given up, and sets the timers of the others.
+// tidy drops the expired sessions, and sets the timers of the others.
 func (s *sessionWindows[T, V]) tidy(parts []Part, sessions []Window, at int64, byData bool) error {
 	closedBy, horizon := at, min(at, s.horizon())
 	if byData {
@@ -357,7 +360,7 @@ func (s *sessionWindows[T, V]) tidy(parts []Part, sessions []Window, at int64, b
 			if err := s.contents.Drop(w.Start, w.End); err != nil {
 				return err
 			}
-			parts = parts[len(own):] // sessions are given up in their order
+			parts = parts[len(own):] // sessions expire in order
 			s.replaced = slices.DeleteFunc(s.replaced, w.overlaps)
 		case w.GivenUp(closedBy, s.lateness):
 			closed.add(own, s.expiry(w))
@@ -392,8 +395,8 @@ func (s *sessionWindows[T, V]) soFar(string) error {
 	return s.Save(parts)
 }
 
-// mergeSessions finds the sessions that a new one overlaps or touches, and merges with. They are those from index first up to, but not
-// including, next. The sessions are in order, and none touches another.
+// mergeSessions merges a new session with the sessions that it overlaps or touches. Those are the sessions from index first up to,
+// but not including, next. sessions must be sorted, and none may touch another.
 func mergeSessions(sessions []Window, w Window) (joined Window, first, next int) {
 	for first < len(sessions) && sessions[first].End < w.Start {
 		first++

@@ -12,7 +12,7 @@ import (
 
 // slicedWindows are tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
 //
-// A slice sets a timer for the end of its first window when it begins. Each timer sets the one for the next end. A slice
+// A new slice sets a timer for the end of its first window. Each such timer sets the timer for the end of the next window. A slice
 // whose windows are all closed waits for a timer of data time.
 type slicedWindows[T, V any] struct {
 	*openWindows[T, V]
@@ -29,7 +29,7 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	}
 	last, ok := s.windows.LastOf(at)
 	reached, horizon := s.reached(), s.horizon()
-	if !ok { // it is between two windows, and Flink calls it late by its own time
+	if !ok { // the value is between two windows, so its own time decides whether it is late, as in Flink
 		return s.processing || !s.Op.Runtime.StrictTime() || Later(at, s.lateness) > horizon, nil
 	}
 	if s.givenUp(last, horizon) {
@@ -67,7 +67,7 @@ func (s *slicedWindows[T, V]) partOf(parts []Part, start int64) (_ []Part, i int
 	return parts, i, found
 }
 
-// watch sets the next timer of a slice, whose last window is given.
+// watch sets the next timer of a slice. last is the slice's last window.
 func (s *slicedWindows[T, V]) watch(start int64, last Window, reached int64) error {
 	if last.GivenUp(reached, s.lateness) {
 		return s.keepUntil(s.expiry(last))
@@ -105,7 +105,7 @@ func (s *slicedWindows[T, V]) inputsChanged(at int64, _ bool) error {
 	return err
 }
 
-// fold needs no timer, because the slice has had its timers since the input came.
+// fold adds a final input to its slice. It sets no timer, because the slice has had its timers since the input arrived.
 func (s *slicedWindows[T, V]) fold(in provisional.Input) error {
 	parts, err := s.Load()
 	if err != nil {
@@ -118,7 +118,7 @@ func (s *slicedWindows[T, V]) fold(in provisional.Input) error {
 	return s.Save(parts)
 }
 
-// addInPlace adds to a slice that is there, which is all that most values need.
+// addInPlace adds a value to an existing slice, which is all that most values need.
 func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err error) {
 	e, err := s.Op.Entry(s.Index)
 	if err != nil {
@@ -137,8 +137,8 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	return true, err
 }
 
-// again handles the windows that were complete before a value came, and are not given up. Within their lateness they give a result at once;
-// after it they are revised.
+// again handles the windows that were already complete when a value arrived, but have not expired. Within their allowed lateness,
+// they emit a result immediately. After that, they are revised.
 func (s *slicedWindows[T, V]) again(parts []Part, at, reached, horizon int64) (err error) {
 	s.windows.Each(at, func(w Window) bool {
 		switch {
@@ -205,7 +205,7 @@ func (s *slicedWindows[T, V]) withUnstored(parts []Part) ([]Part, error) {
 	return parts, err
 }
 
-// next returns the first ms after reached with which something of a slice is over: a window, or the lateness of the last one.
+// next returns the first ms after reached at which one of a slice's windows ends, or its last window's lateness expires.
 func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 	if w := s.windows.FirstAfter(max(start, reached+1)); w.Start <= start {
 		return w.MaxTime()
@@ -220,9 +220,9 @@ func (s *slicedWindows[T, V]) over(at int64, byData bool) error {
 		return err
 	}
 	w := s.windows.FirstAfter(at)
-	regular := w.MaxTime() == at && !byData // else something is given up
+	regular := w.MaxTime() == at && !byData // otherwise the timer is for an expiry
 	switch {
-	case regular && s.every > 0: // nothing is stored that says whether it has had an early result
+	case regular && s.every > 0: // the state does not record whether the window has had an early result
 		err = s.replace(parts, w, occasion{optional: true})
 	case regular:
 		err = s.complete(w, within(parts, w), firstResult)
@@ -247,7 +247,7 @@ func (s *slicedWindows[T, V]) over(at int64, byData bool) error {
 			continue
 		case last.GivenUp(closedBy, s.lateness):
 			closed.add([]Part{p}, s.expiry(last))
-		case !byData && (!regular || s.windows.FirstAfter(p.Start).MaxTime() <= at): // else it has its own timer
+		case !byData && (!regular || s.windows.FirstAfter(p.Start).MaxTime() <= at): // otherwise the slice has its own timer
 			next = min(next, s.next(p.Start, at))
 		}
 		if !p.unstored {

@@ -20,8 +20,8 @@ func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge fu
 
 // tableJoin joins each value with the newest row of its key. In each attempt, values wait until the table is read.
 //
-// The result of a provisional value has that value's stamp, so its withdrawal simply passes. A provisional row stays among the provisional
-// inputs until another row replaces it, because the table does not hold data time.
+// The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional row
+// stays among the provisional inputs until another row replaces it, because the table does not hold back data time.
 type tableJoin[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
@@ -45,7 +45,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
 	if j.waiting, err = timelineOf[L](op, LeftState); err != nil {
 		return err
 	}
-	if j.row, err = state.NewMap[bool](op, state.Spec[R]{Name: RightState}); err != nil { // with one entry: a row may be of any type
+	if j.row, err = state.NewMap[bool](op, state.Spec[R]{Name: RightState}); err != nil { // a map with one entry, because a row may be of any type
 		return err
 	}
 	j.inputs, err = provisional.OpenInputs(op)
@@ -125,7 +125,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	return row, err
 }
 
-// noteOrigin remembers whose withdrawal deletes the current row, in the place of the row before it.
+// noteOrigin records the origin whose withdrawal deletes the current row. It replaces the origin of the previous row.
 func (j *tableJoin[K, L, ROW, R, OUT]) noteOrigin() (outdated bool, err error) {
 	s := j.op.Task.Label().GetStamp()
 	former, err := j.inputs.Between(chain.EndOfTime, chain.EndOfTime)

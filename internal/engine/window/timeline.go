@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// timeline keeps values of a key one by one, as entries of a map: by their times, and of one time by their numbers.
+// timeline stores the values of a key individually, as entries of a map. They are ordered by timestamp, and then by number.
 type timeline[V any] struct {
 	op     *chain.Operator
 	values *state.Map[[]byte, V]
@@ -59,7 +59,7 @@ func (l *timeline[V]) append(at int64, flag uint64, v V) (n uint64, err error) {
 	return n | flag, l.put(at, n|flag, v)
 }
 
-// following returns a number that none of the places of a time has, with or without the flag.
+// following returns a number that no map key with this timestamp uses, with or without the flag.
 func (l *timeline[V]) following(at int64, places []string) (next uint64, err error) {
 	plain, _ := slices.BinarySearch(places, string(l.key(at, flagged)))
 	for _, i := range [...]int{plain - 1, len(places) - 1} {
@@ -82,7 +82,7 @@ func (l *timeline[V]) places(from, to int64) (workingcopy.Entry, []string, error
 	if err != nil {
 		return e, nil, err
 	}
-	first := string(l.key(from, 0)) // before key uses its bytes again
+	first := string(l.key(from, 0)) // copied before key reuses its buffer
 	return e, e.MapRange(first, string(l.key(to, math.MaxUint64))), nil
 }
 
@@ -120,7 +120,7 @@ func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
 	return found, nil
 }
 
-// list returns the values of a window, which add has put, with those that are set aside.
+// list returns the values that add has stored for a window, together with the provisional values.
 func (l *timeline[V]) list(from, to int64, inputs []provisional.Input) (values []V, err error) {
 	found, err := l.between(from, to)
 	if err != nil {
@@ -168,7 +168,7 @@ func (l *timeline[V]) has(from, to int64) (bool, error) {
 	return len(places) > 0, err
 }
 
-// first returns the earliest time from one on that has a value.
+// first returns the earliest timestamp at or after from that has a value.
 func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
 	_, places, err := l.places(from, chain.EndOfTime)
 	if err != nil || len(places) == 0 {
@@ -178,10 +178,10 @@ func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
 	return at, true, err
 }
 
-// takePlaces removes the values of some times without decoding them, and returns their keys.
+// takePlaces removes the values in a range of time without decoding them, and returns their map keys.
 func (l *timeline[V]) takePlaces(from, to int64) ([]string, error) {
 	_, places, err := l.places(from, to)
-	places = slices.Clone(places) // removing changes the order that they are part of
+	places = slices.Clone(places) // removing changes the sorted list that places points into
 	for _, place := range places {
 		l.place = append(l.place[:0], place...)
 		if err == nil {
@@ -191,13 +191,13 @@ func (l *timeline[V]) takePlaces(from, to int64) ([]string, error) {
 	return places, err
 }
 
-// drop removes the values of some times.
+// drop removes the values in a range of time.
 func (l *timeline[V]) drop(from, to int64) error {
 	_, err := l.takePlaces(from, to)
 	return err
 }
 
-// get returns the value with a key of takePlaces.
+// get returns the value for a map key, as returned by takePlaces.
 func (l *timeline[V]) get(place string) (v timed[V], found bool, err error) {
 	if v.at, v.n, err = l.parse(place); err == nil {
 		v.v, found, err = l.values.Get(l.key(v.at, v.n))

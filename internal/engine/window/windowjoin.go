@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// sided is a value of one of two streams.
+// sided is a value from either of two streams.
 type sided[L, R any] struct {
 	left    L
 	right   R
@@ -22,7 +22,7 @@ type bothSides[L, R any] struct {
 	right []R
 }
 
-// bothListed keeps the values of two streams in a window one by one.
+// bothListed stores the values of two streams in a window individually.
 type bothListed[L, R any] struct {
 	left  *timeline[L]
 	right *timeline[R]
@@ -92,7 +92,7 @@ func (b *bothListed[L, R]) Drop(from, to int64) error {
 	return errors.Join(b.left.drop(from, to-1), b.right.drop(from, to-1))
 }
 
-// windowJoin is the windows of two streams.
+// windowJoin is the window operator for two streams.
 type windowJoin[K, L, R, OUT any] struct {
 	windows *operator[K, sided[L, R], bothSides[L, R], OUT]
 	join    Pairing[L, R, OUT]

@@ -7,7 +7,8 @@ import (
 
 const day = int64(24 * time.Hour / time.Millisecond)
 
-// beyondClocks is the distance from 1970 beyond which slices follow no clock, since the search for their ends would overflow.
+// beyondClocks is the distance from 1970 beyond which slices ignore the time zone, because the search for their ends would
+// overflow.
 const beyondClocks = 1 << 62
 
 // LoadZone returns the zone with a name of the IANA database, or a fixed one such as UTC+08:00.
@@ -21,9 +22,9 @@ func LoadZone(name string) (*time.Location, error) {
 	return time.LoadLocation(name)
 }
 
-// local returns the slice that has a time where a clock in a zone makes the slices. They begin when the clock shows the time for
-// the first time, or leaves it out. Where the clock is set by whole slices they go on as if it were not: the hour that comes
-// twice has two windows.
+// local returns the slice that contains t if slices follow the local time of a zone. A slice begins when the local clock first
+// shows its start, or skips over it. If the UTC offset changes by whole slices, the slices continue as if it had not changed, so
+// the hour that occurs twice has two windows.
 func (a *Aligned) local(t int64) Window {
 	if a.step < day && a.even(t) {
 		start := floor(t+a.utcOffset(t), a.step, a.offset) - a.utcOffset(t)
@@ -40,19 +41,19 @@ func (a *Aligned) local(t int64) Window {
 	return Window{a.shows(shown), end}
 }
 
-// even reports whether the clock is not set around a time, or by whole slices.
+// even reports whether the UTC offset around t is constant, or changes by whole slices.
 func (a *Aligned) even(t int64) bool {
 	at := a.utcOffset(t)
 	return (a.utcOffset(t-a.step-day)-at)%a.step == 0 && (a.utcOffset(t+a.step+day)-at)%a.step == 0
 }
 
-// utcOffset is by how much the clock is ahead of UTC.
+// utcOffset returns how far local time is ahead of UTC at t.
 func (a *Aligned) utcOffset(t int64) int64 {
 	_, seconds := time.UnixMilli(t).In(a.zone).Zone()
 	return int64(seconds) * 1000
 }
 
-// shows returns when the clock shows a time, or a later one, first.
+// shows returns the first instant at which the local clock shows the given time or a later one.
 func (a *Aligned) shows(clock int64) int64 {
 	before, after := a.utcOffset(clock-day), a.utcOffset(clock+day)
 	old, current := clock-before, clock-after
@@ -62,7 +63,7 @@ func (a *Aligned) shows(clock int64) int64 {
 	case current >= old || a.utcOffset(current) == after:
 		return current
 	}
-	// The clock left the time out: it was set after current, and by old.
+	// The local clock skipped this time. Search for the instant of the jump, which is after current and no later than old.
 	for old-current > 1 {
 		if middle := current + (old-current)/2; a.utcOffset(middle) == after {
 			old = middle

@@ -7,37 +7,36 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// change is what happened to a key, as operations of a flush. Coalesced it is one
-// operation, or for a map at most two.
+// change holds the modifications of a key, as operations for a flush. They are coalesced into one operation, or at most two for a
+// map.
 type change struct {
-	// op is 0 where nothing happened. Of a map it is OpPut where what was before is
-	// gone, else OpMapPut.
+	// op is 0 if nothing has changed. For a map, it is OpPut if the previous content was cleared, and otherwise OpMapPut.
 	op statevalue.Op
-	// operand is that of op, but for maps.
+	// operand is the operand of op. Maps do not use it.
 	operand []byte
-	// cells are what was put into a map; nil where the key was removed.
+	// cells holds the entries that were put into a map. A nil value means that the key was removed.
 	cells map[string][]byte
-	// bytes are those of cells.
+	// bytes is the total size of cells.
 	bytes int
 }
 
-// cellBytes is what an entry of a map takes beside its key and value: two lengths.
+// cellBytes is the overhead of a map entry: the lengths of its key and its value.
 const cellBytes = 8
 
-// removedBytes bounds the keys of one MAP_DELETE.
+// removedBytes limits the total size of the keys in one MAP_DELETE.
 const removedBytes = 32 << 10
 
 func (c *change) size() int { return len(c.operand) + c.bytes }
 
-// add adds an operation on a value or a list: PUT, DELETE or Rules.Op. Operations of
-// one frame are applied at one time, so a TTL does not keep them apart.
+// add adds an operation on a value or a list: PUT, DELETE or Rules.Op. The operations of one frame are applied with the same
+// timestamp, so they can be coalesced even with a TTL.
 func (c *change) add(s statevalue.State, op statevalue.Op, operand []byte) {
 	switch {
 	case s.Kind == statevalue.List && op == statevalue.OpPut && len(operand) == 0:
 		c.op, c.operand = statevalue.OpDelete, nil
 	case c.op == 0 || op == statevalue.OpPut || op == statevalue.OpDelete:
 		if s.Kind == statevalue.List {
-			c.operand = nil // it may be part of the list itself
+			c.operand = nil // the operand may share memory with the list
 		}
 		c.op, c.operand = op, append(c.operand[:0], operand...)
 	case op == statevalue.OpAppend && (c.op == op || c.op == statevalue.OpPut):
@@ -66,10 +65,10 @@ func (c *change) put(key string, value []byte) {
 // clear removes the whole map.
 func (c *change) clear() { *c = change{op: statevalue.OpPut} }
 
-// replaces reports whether nothing is left of what was before.
+// replaces reports whether the change discards the previous value completely.
 func (c *change) replaces() bool { return c.op == statevalue.OpPut || c.op == statevalue.OpDelete }
 
-// follow is the change of both, c first.
+// follow merges the later change next into c.
 func (c *change) follow(s statevalue.State, next *change) {
 	switch {
 	case next.op == 0:
@@ -84,7 +83,7 @@ func (c *change) follow(s statevalue.State, next *change) {
 	}
 }
 
-// operandBytes is about how long an operand gets; more go into several operations.
+// operandBytes is the approximate size limit of an operand. Larger changes are split into several operations.
 const operandBytes = 64 << 10
 
 // next encodes the next operation of the change for a frame.
@@ -95,7 +94,7 @@ func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 	case kind != statevalue.Map:
 		return c.op, c.operand
 	case c.op == statevalue.OpPut && c.bytes > operandBytes:
-		return statevalue.OpDelete, nil // what comes is put into an empty map
+		return statevalue.OpDelete, nil // the following operations fill an empty map
 	}
 	keys := c.someKeys()
 	for _, key := range keys {
@@ -112,12 +111,12 @@ func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 		}
 	}
 	if len(operand) == 0 {
-		return statevalue.OpDelete, nil // what was there is gone, and nothing came
+		return statevalue.OpDelete, nil // the map was cleared, and nothing was added
 	}
 	return c.op, operand
 }
 
-// someKeys are keys for one operation, in their order.
+// someKeys returns the sorted keys for the next operation.
 func (c *change) someKeys() []string {
 	if c.bytes <= operandBytes {
 		return slices.Sorted(maps.Keys(c.cells))
@@ -127,7 +126,7 @@ func (c *change) someKeys() []string {
 	for key, value := range c.cells {
 		bytes += len(key) + len(value) + cellBytes
 		if bytes > operandBytes && len(keys) > 0 {
-			break // a large entry goes alone: it may be as long as an operand can be
+			break // a large entry is sent alone, because it may reach the size limit of an operand
 		}
 		keys = append(keys, key)
 	}
@@ -135,7 +134,7 @@ func (c *change) someKeys() []string {
 	return keys
 }
 
-// firstElements is as much of a list as one operation has.
+// firstElements returns the prefix of a list that fits into one operation.
 func firstElements(list []byte) []byte {
 	if len(list) <= operandBytes {
 		return list
@@ -151,7 +150,7 @@ func firstElements(list []byte) []byte {
 	return list[:n]
 }
 
-// taken takes away what next returned, and reports whether nothing is left.
+// taken removes the operation that next has returned, and reports whether the change is now empty.
 func (c *change) taken(kind statevalue.Kind, op statevalue.Op, operand []byte) bool {
 	switch {
 	case kind == statevalue.List && len(operand) < len(c.operand):

@@ -27,8 +27,8 @@ func (e Entry) keyBytes() []byte {
 
 func (e Entry) keySize() int { return len(e.keyBytes()) }
 
-// Value returns the current value; found is false where there is none. It must not
-// be changed and is valid until the entry's next change.
+// Value returns the current value. found is false if there is none. The value must not be modified, and is valid until the entry's
+// next change.
 func (e Entry) Value() (value []byte, found bool) { return e.valueBytes(), e.found }
 
 func (e Entry) valueBytes() []byte {
@@ -42,7 +42,7 @@ func (e Entry) valueBytes() []byte {
 	return o.value
 }
 
-// detail is nil where the table has no rules.
+// detail returns the entry's detail, or nil if the table has no rules.
 func (e Entry) detail() *detail {
 	if e.overflow == 0 || e.table.rules == nil {
 		return nil
@@ -62,15 +62,14 @@ func (e Entry) spill() *overflow {
 // Put sets the value of a loaded entry. The bytes are copied.
 func (e Entry) Put(value []byte) {
 	if e.gen > e.table.store.sealedGen && e.found && int(e.valueLen) == len(value) && len(value) <= inlineValue && e.table.store.journal == nil {
-		// One more change of the same size that nobody has seen yet.
+		// The entry already has an unflushed change of the same size, so overwrite it.
 		copy(e.value[:], value)
 		return
 	}
 	e.change(value, true)
 }
 
-// Delete removes the value of a loaded entry. Where there is none it changes
-// nothing.
+// Delete removes the value of a loaded entry. It does nothing if there is no value.
 func (e Entry) Delete() {
 	if e.found {
 		e.change(nil, false)
@@ -86,7 +85,7 @@ func (e Entry) change(value []byte, found bool) {
 	case e.gen == 0:
 		e.enlist()
 	case e.gen <= s.sealedGen:
-		// A seal holds the value that is there: it moves aside.
+		// The current value is sealed, so move it aside.
 		old := e.moveAside()
 		old.value, old.found, old.cost = append(old.value[:0], e.valueBytes()...), e.found, e.cost()
 		s.bytes += cap(old.value)
@@ -100,7 +99,7 @@ func (e Entry) change(value []byte, found bool) {
 	e.used = true
 }
 
-// cost returns what the newest change counts for in Store.unflushed, if it is in no frame.
+// cost returns how much the newest change contributes to Store.unflushed, if that change is not in a frame yet.
 func (e Entry) cost() int {
 	if d := e.detail(); d != nil {
 		return d.cost
@@ -108,7 +107,7 @@ func (e Entry) cost() int {
 	return e.keySize() + len(e.valueBytes())
 }
 
-// store keeps a value without more ado.
+// store sets the value without recording a change.
 func (e Entry) store(value []byte, found bool) {
 	e.found = found
 	if len(value) <= inlineValue {
@@ -128,14 +127,14 @@ func (e Entry) enlist() {
 	e.table.store.pendingCount++
 }
 
-// moveAside makes the place for what a seal holds.
+// moveAside allocates the place for the entry's sealed value or change.
 func (e Entry) moveAside() *aside {
 	e.aside = e.table.asides.take()
 	e.table.store.bytes += asideOverhead
 	return e.table.asides.at(e.aside)
 }
 
-// takeOld forgets what a seal held.
+// takeOld discards the entry's sealed value or change.
 func (e Entry) takeOld() {
 	if e.aside == 0 {
 		return
@@ -152,6 +151,5 @@ func (e Entry) takeOld() {
 	e.aside = 0
 }
 
-// unflushed reports whether the entry has a change that is in no frame: it is the
-// only copy (rule 5.5).
+// unflushed reports whether the entry has a change that is not in a frame yet, and so exists only here (rule 5.5).
 func unflushed(c *line) bool { return c.gen != 0 || c.aside != 0 }

@@ -26,7 +26,7 @@ func (s *Store) Seal() {
 	s.gen++
 }
 
-// Dissolve makes an unfinished seal ordinary changes again (rule 6.6).
+// Dissolve turns the changes of an unfinished seal back into ordinary changes (rule 6.6).
 func (s *Store) Dissolve() {
 	for _, t := range s.tables {
 		t.dirty = append(t.dirty, t.sealed...)
@@ -36,9 +36,8 @@ func (s *Store) Dissolve() {
 	s.sealedGen = 0
 }
 
-// dropOld forgets the values that only an unfinished seal needed, where a newer
-// one is going to take their place. Changes of details are joined: the newer one
-// alone does not say what the older one did.
+// dropOld discards the values that only an unfinished seal needed, if a newer value will replace them. For entries with a detail,
+// it merges the two changes, because the newer operations do not include the effect of the older ones.
 func (s *Store) dropOld() {
 	if s.sealedGen == 0 {
 		return
@@ -74,14 +73,13 @@ func (s *Store) Pending() int { return s.pendingCount }
 // Frame is the content of one flush.
 type Frame struct {
 	Sections []*holdfastv1.FlushSection
-	// Bytes of keys and values.
+	// Bytes is the total size of the keys and values.
 	Bytes int
-	// Taken is by how much Pending has become less.
+	// Taken is the amount by which this frame has reduced Pending.
 	Taken int
 }
 
-// opOverheadBytes is what an operation counts beside its key and value in a
-// flush (docs/protocol.md, section 10).
+// opOverheadBytes is the overhead of an operation in a flush, in addition to its key and value (docs/protocol.md, section 10).
 const opOverheadBytes = 6
 
 // NextFrame takes at least one change and at most maxBytes of them, overhead included, as the frame with number seq. It returns nil if there
@@ -128,7 +126,7 @@ type frameBuilder struct {
 	seq      uint64
 	maxBytes int
 	frame    Frame
-	listed   int // entries of the table in hand
+	listed   int // number of entries of the current table
 	sections map[sectionKey]*holdfastv1.FlushSection
 	lastKey  sectionKey
 	last     *holdfastv1.FlushSection
@@ -138,8 +136,8 @@ type sectionKey struct {
 	id, group uint32
 }
 
-// take adds what the entry has for this frame and returns false where it has
-// no room left. An entry that is in a list twice has nothing the second time.
+// take adds the entry's change to the frame, and returns false if the frame is full. If an entry is listed twice, it adds nothing
+// the second time.
 func (f *frameBuilder) take(e Entry) bool {
 	s := f.store
 	newest := s.sealedGen == 0 || e.gen <= s.sealedGen
@@ -174,10 +172,10 @@ func (f *frameBuilder) take(e Entry) bool {
 	return true
 }
 
-// pieceBytes is the longest value that leaves in one piece: what every host takes.
+// pieceBytes is the largest value that is sent in one piece. Every host accepts this size.
 const pieceBytes = 128 << 10
 
-// takePieces adds as much of a large value as there is room for, and returns false where some is left.
+// takePieces adds as much of a large value as fits, and returns false if a part remains.
 func (f *frameBuilder) takePieces(e Entry, value []byte) bool {
 	s := f.store
 	for at := s.sent[e.line]; at < len(value); {
@@ -202,9 +200,8 @@ func (f *frameBuilder) takePieces(e Entry, value []byte) bool {
 	return true
 }
 
-// takeChange is take for an entry with a detail. Its operations may go into two
-// frames, one after the other. While its Get is under way nothing goes: the answer
-// could be from before it or from after.
+// takeChange is like take, for an entry with a detail. The entry's operations may be split over two consecutive frames. Nothing is
+// sent while a Get for the entry is pending, because the answer might or might not include the change.
 func (f *frameBuilder) takeChange(e Entry, newest bool) bool {
 	if e.loading {
 		return false
@@ -252,8 +249,8 @@ func (f *frameBuilder) addOp(e Entry, op byte, value []byte) {
 func (f *frameBuilder) addColumns(to sectionKey, op byte, key, value []byte) {
 	sec := f.section(to)
 	if len(sec.Ops) == 0 && !f.store.coPartitioned {
-		// As if all were like the first one, so that columns are not copied as they
-		// grow. Co-partitioned frames have many small sections.
+		// Reserve space as if all entries had the size of the first, so that columns are not copied as they grow. Co-partitioned
+		// frames have many small sections.
 		n := min(f.listed, f.maxBytes/(len(key)+len(value)+opOverheadBytes)+1)
 		sec.Ops, sec.KeyLengths, sec.ValueLengths = make([]byte, 0, n), make([]uint32, 0, n), make([]uint32, 0, n)
 		sec.Keys, sec.Values = make([]byte, 0, n*len(key)), make([]byte, 0, n*len(value))
@@ -285,7 +282,7 @@ func (f *frameBuilder) section(k sectionKey) *holdfastv1.FlushSection {
 	return sec
 }
 
-// joinOld forgets what a seal held; of a detail the newer change takes it in.
+// joinOld discards the entry's sealed value. For an entry with a detail, it merges the sealed change into the newer change.
 func (e Entry) joinOld() {
 	d := e.detail()
 	if e.aside == 0 || d == nil {
@@ -305,12 +302,11 @@ func clearList(list []*line) []*line {
 	return list[:0]
 }
 
-// sealedOf returns what the checkpoint has of an entry that was changed since its cut
-// (rule 6.2).
+// sealedOf returns the value that belongs to the checkpoint, for an entry that has changed since the cut (rule 6.2).
 func sealedOf(e Entry) (value []byte, found bool) {
 	old := e.table.asides.at(e.aside)
 	return old.value, old.found
 }
 
-// sealedChange is sealedOf for an entry with a detail.
+// sealedChange is like sealedOf, for an entry with a detail.
 func sealedChange(e Entry) *change { return e.table.asides.at(e.aside).change }

@@ -35,7 +35,7 @@ func (s *Store) NextRequest(maxKeys, maxBytes int) *Request {
 	rest, taken, size := s.wants[:0], 0, 0
 	full := false
 	for _, e := range s.wants {
-		// Four bytes are the most that a length takes beside its key.
+		// A key's length takes at most four bytes.
 		cost := e.keySize() + 4
 		full = full || taken == maxKeys || taken > 0 && size+cost > maxBytes
 		if full || s.inFlight(e.line) {
@@ -70,21 +70,21 @@ func (r *Request) add(index map[sectionKey]int, e Entry) {
 	r.entries[i] = append(r.entries[i], e)
 }
 
-// Sections returns what to send.
+// Sections returns the sections to send in the Get.
 func (r *Request) Sections() []*holdfastv1.KeySection { return r.sections }
 
 // Done reports whether every key was answered.
 func (r *Request) Done() bool { return r.done }
 
-// Restart forgets how far the answer had come, because the question is asked
-// again (rule 7.2). What was filled stays.
+// Restart resets the progress of the answer, because the request is sent again (rule 7.2). Entries that were already filled keep
+// their values.
 func (r *Request) Restart() { clear(r.filled) }
 
-// Fill puts one Values into the entries that wait for it (rule 5.2).
+// Fill copies the values of one Values message into the waiting entries (rule 5.2).
 //
 // # Errors
 //
-// ErrMalformed; the entries answered before it are filled all the same.
+// It returns ErrMalformed if the answer does not fit the request. Entries that were filled before the error keep their values.
 func (r *Request) Fill(v *holdfastv1.Values) error {
 	for _, sec := range v.GetSections() {
 		if err := r.fillSection(sec); err != nil {
@@ -139,8 +139,7 @@ func (r *Request) fillSection(sec *holdfastv1.ValueSection) error {
 	return nil
 }
 
-// load gives a waiting entry its value. One that has got a value meanwhile
-// keeps it (rule 5.3).
+// load sets the value of a waiting entry. An entry that was given a value in the meantime keeps that value (rule 5.3).
 func (e Entry) load(value []byte, found byte) error {
 	if !e.loading {
 		return nil
@@ -159,6 +158,5 @@ func (e Entry) load(value []byte, found byte) error {
 	return nil
 }
 
-// inFlight reports whether a frame with the entry is not acknowledged: a host need
-// not show it yet (rule 5.5).
+// inFlight reports whether the entry is in an unacknowledged frame, whose changes a host's answers need not include yet (rule 5.5).
 func (s *Store) inFlight(c *line) bool { return c.seq > s.acked }

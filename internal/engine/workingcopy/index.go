@@ -6,8 +6,7 @@ import "hash/maphash"
 // next, so that nobody can choose keys that collide.
 var seed = maphash.MakeSeed()
 
-// index finds the lines of keys, with open addressing: eight slots are a line of the
-// processor's cache.
+// index maps keys to their lines, with open addressing. Eight slots fill one CPU cache line.
 type index struct {
 	slots []slot // a power of two of them
 	used  int
@@ -15,7 +14,7 @@ type index struct {
 
 type slot struct {
 	hash uint32
-	line uint32 // its number + 1; 0: the slot is free
+	line uint32 // the line's number plus one, or 0 if the slot is free
 }
 
 const minIndex = 16
@@ -24,12 +23,11 @@ func newIndex() *index { return &index{slots: make([]slot, minIndex)} }
 
 func hashOf(key []byte) uint32 { return uint32(maphash.Bytes(seed, key)) }
 
-// begin returns where the search for a hash begins, next where it goes on.
+// begin returns the slot at which the search for a hash begins, and next returns the following slot.
 func (x *index) begin(hash uint32) uint32 { return hash & uint32(len(x.slots)-1) }
 func (x *index) next(i uint32) uint32     { return (i + 1) & uint32(len(x.slots)-1) }
 
-// touch reads the slots where the searches for hashes begin. The sum keeps that from being
-// left out.
+// touch reads the slots at which the searches for hashes begin. Returning the sum keeps the compiler from removing the reads.
 func (x *index) touch(hashes []uint32) (sum uint32) {
 	slots, mask := x.slots, uint32(len(x.slots)-1)
 	for _, h := range hashes {
@@ -38,7 +36,7 @@ func (x *index) touch(hashes []uint32) (sum uint32) {
 	return sum
 }
 
-// seek returns the number + 1 of the first line with a hash, 0 if there is none.
+// seek returns one plus the number of the first line with a hash, or 0 if there is none.
 func (x *index) seek(hash uint32) uint32 {
 	for i := x.begin(hash); ; i = x.next(i) {
 		if s := x.slots[i]; s.hash == hash || s.line == 0 {
@@ -47,7 +45,7 @@ func (x *index) seek(hash uint32) uint32 {
 	}
 }
 
-// add adds a line whose key is not there.
+// add adds a line whose key is not in the index yet.
 func (x *index) add(s slot) {
 	if (x.used+1)*4 > len(x.slots)*3 {
 		old := x.slots
@@ -70,8 +68,7 @@ func (x *index) place(s slot) {
 	x.slots[i] = s
 }
 
-// remove takes a line out that is there. Those behind it move up where they may, so that
-// no search ends at the gap.
+// remove removes a line that is in the index. Later slots move up where possible, so that no search stops at the gap.
 func (x *index) remove(s slot) {
 	gap := x.begin(s.hash)
 	for x.slots[gap].line != s.line {
@@ -85,7 +82,7 @@ func (x *index) remove(s slot) {
 		if s.line == 0 {
 			break
 		}
-		// From its own place on, the slot may be no further than it is now.
+		// A slot may move into the gap only if the gap is not before its home position.
 		if (i-s.hash)&mask >= (i-gap)&mask {
 			x.slots[gap], gap = s, i
 		}

@@ -1,21 +1,19 @@
 package workingcopy
 
-// line is what a table has of one key: one line of the processor's cache, so that a
-// record finds what it needs with one look, and without a pointer, so that the garbage
-// collector looks at none of them.
+// line is a table's data for one key. It fills exactly one CPU cache line, so that a record needs a single memory access. It has no
+// pointers, so the garbage collector does not scan it.
 type line struct {
 	// seq is the newest frame that carries a change of this entry.
 	seq uint64
-	// gen is the generation of the newest change that is in no frame yet, 0 if
-	// there is none.
+	// gen is the generation of the newest change that is not in a frame yet, or 0 if there is none.
 	gen   uint32
 	group uint32
-	// overflow and aside are numbers in the table's pools, 0 for none.
+	// overflow and aside are indexes into the table's pools, or 0 for none.
 	overflow uint32
 	aside    uint32
 	key      [inlineKey]byte
 	value    [inlineValue]byte
-	keyLen   uint8 // beyond: the key is in the overflow
+	keyLen   uint8 // the value beyond means that the key is in the overflow
 	valueLen uint8 // and the value
 	found    bool
 	loading  bool
@@ -29,34 +27,34 @@ const (
 	lineBytes              = 64
 )
 
-// overflow is what does not fit into a line.
+// overflow holds the data that does not fit into a line.
 type overflow struct {
 	key, value []byte
-	// detail is set where the table has rules; the value is there, then.
+	// detail is set if the table has rules. It then holds the value.
 	detail *detail
 }
 
-// aside is what a seal holds where a newer change was made after it: a value, or of an
-// entry with a detail a change.
+// aside holds the sealed version of an entry that has changed again since the seal. That is a value or, for an entry with a detail,
+// a change.
 type aside struct {
 	value  []byte
 	found  bool
-	cost   int // what it counts for in Store.unflushed
+	cost   int // its contribution to Store.unflushed
 	change *change
 }
 
-// What an entry costs: its line, its slots in the index, at their fullest and their
-// emptiest, and its place in a list of changes; and what else it has beside bytes.
+// The memory overhead of an entry, in addition to its key and value. entryOverhead covers the line, its share of the index, and its
+// place in a list of changes. The others apply to entries with an overflow or an aside.
 const (
 	entryOverhead    = lineBytes + 16 + 8
 	overflowOverhead = 56
 	asideOverhead    = 48
 )
 
-// slabLines is how many lines are made at a time. They never move.
+// slabLines is how many lines are allocated at a time. Lines never move.
 const slabLines = 256
 
-// lines are those of a table, by number.
+// lines holds the lines of a table, by number.
 type lines struct {
 	slabs []*[slabLines]line
 	made  int
@@ -84,8 +82,8 @@ func (c *lines) give(n uint32) {
 	c.free = append(c.free, n)
 }
 
-// pool has things by number, from 1 on. What is given back is taken again as it is. A
-// pointer into it is valid until the next take.
+// pool holds objects by number, starting at 1. A freed object is reused without being cleared. A pointer into the pool is valid
+// until the next take.
 type pool[T any] struct {
 	all  []T
 	free []uint32

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// doubledBytes is the size up to which the room of a list doubles. append alone would copy a growing list about five times.
+// doubledBytes is the size up to which the capacity of a list doubles. append alone would copy a growing list about five times.
 const doubledBytes = 128 << 10
 
 // applyToList applies an operation to a known list without a TTL, and records it in c.
@@ -34,7 +34,7 @@ func (e Entry) applyToList(c *change, op statevalue.Op, operand []byte) {
 	case len(c.operand) > 0:
 		c.op = statevalue.OpAppend
 	default:
-		c.op = 0 // the host need not hear of elements that came and went
+		c.op = 0 // the host need not hear of elements that were added and then cleared
 	}
 }
 

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// order has the keys of a known map, sorted. It is made when a range is first read, and follows the changes from then on; whatever
-// replaces the cells drops it. Keys that come and go near either end cost no more in a long map than in a short one.
+// order holds the sorted keys of a known map. It is built when a range is first read, and is then updated with each change.
+// Replacing the cells discards it. Adding or removing a key near either end costs no more in a long map than in a short one.
 type order struct {
-	// all has the keys from head on.
+	// all[head:] holds the keys.
 	all  []string
 	head int
-	// moved counts the keys that changes have moved since the last range was read. Once sorting is cheaper, the order is outdated.
+	// moved counts the keys that changes have moved since the last range was read. Once sorting again would be cheaper, the order
+	// is not updated any more.
 	moved    int
 	outdated bool
 }
@@ -61,7 +62,7 @@ func (o *order) remove(key string) {
 	}
 }
 
-// affords reports whether the order is to follow a change that moves so many keys.
+// affords reports whether it is worth updating the order for a change that moves this many keys.
 func (o *order) affords(moves int) bool {
 	o.moved += moves
 	if o.moved > movesPerSort*len(o.keys()) {
@@ -70,8 +71,8 @@ func (o *order) affords(moves int) bool {
 	return !o.outdated
 }
 
-// MapRange returns the keys from first to last, both included, of a map without a TTL that is known and not divided. They must not be
-// changed, and hold until the map changes.
+// MapRange returns the keys from first to last, both included, of a map without a TTL that is known and not divided. The result
+// must not be modified, and is valid until the map changes.
 func (e Entry) MapRange(first, last string) []string {
 	d := e.detail()
 	if d.order == nil || d.order.outdated {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// fillMap makes the content of a map of what the host has and what happened since.
+// fillMap builds the content of a map from the host's value and the later local changes.
 func (e Entry) fillMap(value []byte, changes []*change) error {
 	d, timed := e.detail(), e.table.rules.State.TTLMs > 0
 	d.noCells()
@@ -35,7 +35,7 @@ func (e Entry) fillMap(value []byte, changes []*change) error {
 	return nil
 }
 
-// cellSize returns what an entry takes in the encoding of the map.
+// cellSize returns the size of an entry in the map's encoding.
 func (e Entry) cellSize(key string, value []byte) int {
 	n := len(key) + len(value) + cellBytes
 	if e.table.rules.State.TTLMs > 0 {
@@ -79,8 +79,8 @@ func (e Entry) MapKnows(key string) bool {
 	return d.known || ok
 }
 
-// mapChange looks for a key in what happened to a map that is not known. With a TTL
-// it says nothing: changes have no time of their own.
+// mapChange looks up a key in the local changes of a map that is not known. With a TTL it always returns ok == false, because
+// changes have no timestamps.
 func (e Entry) mapChange(key string) (value []byte, found, ok bool) {
 	if e.table.rules.State.TTLMs > 0 {
 		return nil, false, false
@@ -122,7 +122,7 @@ func (e Entry) MapGet(key string) (value []byte, found bool) {
 	return c.value, true
 }
 
-// beginKey is begin for a change of one key of a map.
+// beginKey is like begin, for a change to one key of a map.
 func (e Entry) beginKey(key string) *change {
 	c := e.begin()
 	if j := e.table.store.journal; j != nil {

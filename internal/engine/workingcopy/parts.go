@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A list or map that has outgrown one value is divided (docs/protocol.md, 5.13): the host says so instead of sending it.
-// Its entry has the operations that are pending, and of a map the cells that were read or changed.
+// A list or map that has outgrown one value is divided (docs/protocol.md, 5.13). The host then reports that instead of sending the
+// value. The entry holds the pending operations and, for a map, the cells that were read or changed.
 
 // Part is a part of a divided list or map that the next Get asks for.
 type Part struct {
@@ -19,12 +19,12 @@ type Part struct {
 	page  bool
 	value []byte
 	found bool
-	// whole: it is of a value that its entry waits for; pieces are those before it.
+	// whole is set if the part belongs to a value that its entry is waiting for. pieces holds the earlier pieces of that value.
 	whole  bool
 	pieces []byte
 }
 
-// collect puts a value together whose pieces come page by page.
+// collect assembles a value whose pieces arrive page by page.
 func (p *Part) collect() error {
 	if !p.whole {
 		return nil
@@ -75,7 +75,7 @@ func (e Entry) Divided() bool {
 	return d != nil && d.divided
 }
 
-// divide notes that the host has the value of the entry in parts. What happened to it meanwhile is still to be flushed.
+// divide notes that the host stores the entry's value in parts. Local changes made in the meantime still have to be flushed.
 func (e Entry) divide(changes []*change) {
 	d := e.detail()
 	e.loading, d.divided = false, true
@@ -91,7 +91,7 @@ func (e Entry) divide(changes []*change) {
 	e.settle()
 }
 
-// putCell notes what a divided map has for a key; a nil value says that it has none.
+// putCell caches the value of a key of a divided map. A nil value means that the map lacks the key.
 func (e Entry) putCell(key string, value []byte, timeMs int64) {
 	e.dropCell(key)
 	e.detail().cells[key] = cell{value: value, timeMs: timeMs, absent: value == nil}
@@ -139,13 +139,13 @@ func (e Entry) Appended(f func(element []byte) error) error {
 	return nil
 }
 
-// partSection is where the parts of one table, key group and kind go in a Get.
+// partSection identifies the section of a Get for the parts of one table, key group and kind.
 type partSection struct {
 	sectionKey
 	page bool
 }
 
-// addParts takes the parts that can be asked for.
+// addParts adds the wanted parts that can be requested now.
 func (r *Request) addParts() {
 	s := r.store
 	index := map[partSection]int{}

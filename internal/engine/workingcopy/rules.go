@@ -9,40 +9,40 @@ import (
 // Rules describe a table that holds more than plain values: lists, maps, values with a TTL, or values that are changed without being read.
 type Rules struct {
 	State statevalue.State
-	// ReturnExpired: what is over is returned as long as it is there.
+	// ReturnExpired makes reads return expired values until they are cleaned up.
 	ReturnExpired bool
-	// RefreshOnRead: reading is an update.
+	// RefreshOnRead makes a read restart the TTL.
 	RefreshOnRead bool
-	// Op is what Apply may be called with beside PUT and DELETE: APPEND of a list, or
-	// ADD, MIN or MAX, but not sums of float64. Two of it fold into one.
+	// Op is the operation that Apply accepts besides PUT and DELETE: APPEND for a list, or ADD, MIN or MAX, except for sums of
+	// float64. Two such operations can be merged into one.
 	Op statevalue.Op
-	// Blind: keys are not asked for before the program has read one.
+	// Blind is set if keys are not prefetched until the program has read one.
 	Blind bool
 }
 
-// SetRules is called before the table has entries.
+// SetRules sets the table's rules. Call it before the table has entries.
 func (t *Table) SetRules(r Rules) {
 	t.rules = &r
 	t.blind = r.Blind
 }
 
-// detail is what an entry has where its table has rules. Its changes are operations
-// and not values: they may be made before the value is known.
+// detail is the extra data of an entry in a table with rules. Changes to such an entry are operations instead of values, so they
+// can be made before the value is known.
 type detail struct {
-	// known tells that the value is that of the host with all changes.
+	// known is set if the entry holds the host's value with all local changes applied.
 	known bool
 	value []byte
-	// pending are the changes of the entry's generation that are in no frame.
+	// pending holds the changes of the entry's generation that are not in a frame yet.
 	pending change
-	// divided tells that the host has the value in parts.
+	// divided is set if the host stores the value in parts.
 	divided bool
-	// cells is the content of a known map, and what is known of a divided one; its size is that of its encoding.
+	// cells holds the content of a known map, or the cached entries of a divided map. size is the size of its encoding.
 	cells map[string]cell
 	size  int
 	order *order
-	// cost is what pending counts for in Store.unflushed.
+	// cost is the contribution of pending to Store.unflushed.
 	cost int
-	// counted is what of Store.bytes the entry has beyond key and overhead.
+	// counted is the entry's contribution to Store.bytes, apart from its key and overhead.
 	counted int
 }
 
@@ -50,11 +50,11 @@ type detail struct {
 type cell struct {
 	value  []byte
 	timeMs int64
-	// absent: a divided map has nothing for the key.
+	// absent is set if a divided map is known to lack the key.
 	absent bool
 }
 
-// detailOverhead is what a detail costs beyond the bytes in it.
+// detailOverhead is the memory that a detail uses in addition to its data.
 const detailOverhead = 144
 
 // Known reports whether the entry's value can be read, as a whole or, if it is divided, by parts.
@@ -84,7 +84,7 @@ func (s *Store) SetTime(hostMs int64) {
 	}
 }
 
-// SetClock gives the store another clock than that of the host.
+// SetClock makes the store use another clock instead of the host's.
 func (s *Store) SetClock(now func() int64) { s.clock = now }
 
 // Now returns the host's clock as far as it is known, in ms since 1970. It never goes
@@ -101,7 +101,7 @@ func (s *Store) Now() int64 {
 	return s.lastMs
 }
 
-// ttl returns what the table's state needs to tell what is over.
+// ttl returns the settings and the time that are needed to decide which values have expired.
 func (t *Table) ttl() statevalue.TTL {
 	ttl := statevalue.TTL{Ms: t.rules.State.TTLMs}
 	if ttl.Ms > 0 {
@@ -110,7 +110,7 @@ func (t *Table) ttl() statevalue.TTL {
 	return ttl
 }
 
-// settle counts what an entry with a detail takes, after a change of it.
+// settle updates the store's size accounting after an entry with a detail has changed.
 func (e Entry) settle() {
 	d, s := e.detail(), e.table.store
 	if e.gen != 0 {

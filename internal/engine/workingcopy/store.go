@@ -1,7 +1,6 @@
-// Package workingcopy holds the keyed state that an operator process has in
-// memory: what it was told, what it changed, and which of those changes a host
-// has made durable. It knows no stream; it turns what is missing into Get
-// sections and what changed into Flush sections (docs/protocol.md, 5 and 6).
+// Package workingcopy holds the keyed state that a worker has in memory. It tracks the values fetched from the host, the local
+// changes, and which of those changes the host has made durable. It does no I/O: it turns missing keys into Get sections and
+// changes into Flush sections (docs/protocol.md, 5 and 6).
 //
 // Nothing here is safe for concurrent use: one goroutine owns a store.
 package workingcopy
@@ -23,32 +22,31 @@ type Store struct {
 	bytes         int
 	unflushed     int
 	gen           uint32 // the generation that changes belong to now
-	sealedGen     uint32 // changes up to it are sealed; 0: no unfinished seal
+	sealedGen     uint32 // changes up to this generation are sealed; 0 if no seal is unfinished
 	acked         uint64
 	wants         []Entry
-	parts         []*Part // of divided lists, maps and values
-	// sent is how much has left of values that leave in pieces.
+	parts         []*Part // wanted parts of divided lists, maps and values
+	// sent holds, for each value that is sent in pieces, the number of bytes sent so far.
 	sent         map[*line]int
 	hand         hand
 	pendingCount int // entries in dirty and sealed lists, some of them twice
 	scratch      []byte
-	// timerBytes has the newest timers, and dueTimers and timerOrder are room for those that are sorted.
+	// timerBytes is the buffer for the newest timers. dueTimers and timerOrder are buffers for sorting timers.
 	timerBytes strings.Builder
 	dueTimers  []timerChange
 	timerOrder keysort.Room
-	journal    *journal // nil where nothing is ever taken back
-	// hostMs was the host's clock at hostAt; lastMs is the newest time that Now told.
+	journal    *journal // nil if changes are never undone
+	// hostMs is the host's clock at the local time hostAt. lastMs is the newest time that Now has returned.
 	hostMs, lastMs int64
 	hostAt         time.Time
 	clock          func() int64 // nil: the host's
 }
 
-// Options bound a store.
+// Options configure a store.
 type Options struct {
-	// MaxBytes is where eviction of clean entries begins.
+	// MaxBytes is the size above which clean entries are evicted.
 	MaxBytes int
-	// CoPartitioned tells that every key belongs to a key group that the caller
-	// names (rule 4.5).
+	// CoPartitioned is set if every key belongs to a key group that the caller names (rule 4.5).
 	CoPartitioned bool
 }
 
@@ -57,7 +55,7 @@ func New(o Options) *Store {
 	return &Store{byID: map[uint32]*Table{}, maxBytes: o.MaxBytes, coPartitioned: o.CoPartitioned, gen: 1}
 }
 
-// Table adds the table of a state, or finds it.
+// Table returns the table of a state, and creates it if necessary.
 func (s *Store) Table(id uint32) *Table {
 	if t := s.byID[id]; t != nil {
 		return t
@@ -80,22 +78,21 @@ func (s *Store) Ack(seq uint64) {
 	}
 }
 
-// UnflushedBytes counts keys and values of the changes that are in no frame.
+// UnflushedBytes returns the size of the keys and values of the changes that are not in a frame yet.
 func (s *Store) UnflushedBytes() int { return s.unflushed }
 
 // Bytes returns about how much memory the copy takes.
 func (s *Store) Bytes() int { return s.bytes }
 
-// SetMaxBytes changes where eviction begins.
+// SetMaxBytes changes the size above which entries are evicted.
 func (s *Store) SetMaxBytes(bytes int) { s.maxBytes = bytes }
 
-// clean reports whether the host has everything of the entry and nobody waits for
-// it (rules 5.3 and 5.5).
+// clean reports whether the host has all changes of the entry, and no Get for it is pending (rules 5.3 and 5.5).
 func (s *Store) clean(c *line) bool {
 	return !c.loading && !unflushed(c) && !s.inFlight(c)
 }
 
-// hand is that of the clock, which goes over the lines of all tables.
+// hand is the position of the clock eviction algorithm, which cycles over the lines of all tables.
 type hand struct{ table, line int }
 
 // Evict drops clean entries that were not used recently, until the store is within its limit or nothing more can go. The caller must not hold
@@ -120,7 +117,7 @@ func (s *Store) Evict() {
 	}
 }
 
-// advance moves the clock's hand to the next line. There is one.
+// advance moves the clock's hand to the next line. The store must have at least one line.
 func (s *Store) advance() (*Table, uint32) {
 	h := &s.hand
 	for h.line >= s.tables[h.table].lines.made {

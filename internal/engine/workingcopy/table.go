@@ -13,11 +13,11 @@ type Table struct {
 	last      *index
 	overflows pool[overflow]
 	asides    pool[aside]
-	// touched keeps what Entries reads ahead from being left out.
+	// touched keeps the compiler from removing the prefetching reads in Entries.
 	touched uint32
 	dirty   []*line
 	sealed  []*line
-	// rules is nil where the table holds plain values. blind: keys are not asked for.
+	// rules is nil if the table holds plain values. blind is set if keys are not prefetched.
 	rules *Rules
 	blind bool
 }
@@ -51,7 +51,7 @@ func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry,
 	for from, begin := 0, 0; from < len(ends); {
 		to, group := min(from+warmKeys, len(ends)), uint32(0)
 		if groups != nil {
-			// Records of a partition come one after the other.
+			// The records of a partition are consecutive.
 			group = groups[from]
 			for i := from + 1; i < to; i++ {
 				if groups[i] != group {
@@ -64,12 +64,10 @@ func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry,
 	}
 }
 
-// some is Entries for at most warmKeys keys of one group, from begin on.
+// some is like Entries, for at most warmKeys keys of one group, starting at offset begin.
 //
-// The slots of all are touched before the first one is looked at, and then the lines that
-// they lead to: the processor waits for all of them at once, and not for one after the
-// other. The loops are as short as can be, because it looks ahead by a few hundred
-// instructions.
+// It first touches the slots of all keys, and then the lines that they point to, so that the CPU's cache misses overlap. The loops
+// are kept as short as possible, because the CPU looks only a few hundred instructions ahead.
 func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []Entry, stride int) {
 	var hashRoom [warmKeys]uint32
 	var lineRoom [warmKeys]*line
@@ -94,12 +92,12 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 			found[i*stride] = e.use()
 			continue
 		}
-		// It is new, or was when all were looked for, or another key has its hash.
+		// The key is new, or was new when the batch was searched, or its hash collides with another key.
 		found[i*stride] = t.entry(group, hashes[i], key)
 	}
 }
 
-// touch reads lines, some of which may be nil. The sum keeps that from being left out.
+// touch reads lines, some of which may be nil. Returning the sum keeps the compiler from removing the reads.
 func touch(lines []*line) (sum uint32) {
 	for _, l := range lines {
 		if l != nil {
@@ -170,7 +168,7 @@ func (t *Table) entry(group, hash uint32, key []byte) Entry {
 	return t.add(x, group, hash, key)
 }
 
-// use notes that an entry is wanted.
+// use notes that an entry has been accessed.
 func (e Entry) use() Entry {
 	e.used = true
 	if e.table.rules != nil && !e.table.blind {
@@ -195,7 +193,7 @@ func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 	}
 }
 
-// searched is how many key groups Elsewhere looks into for a key, about.
+// searched is the approximate number of key groups that Elsewhere searches for each key.
 const searched = 8
 
 // Elsewhere looks for the same key in another key group of a co-partitioned table. With many groups it checks only a sample of keys, the same
@@ -216,7 +214,7 @@ func (t *Table) Elsewhere(group uint32, key []byte) (other uint32, found bool) {
 	return 0, false
 }
 
-// add makes the entry of a key that is not there.
+// add creates the entry for a key that is not in the table.
 func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 	n := t.lines.take()
 	x.add(slot{hash, n + 1})
@@ -242,7 +240,7 @@ func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 	return e
 }
 
-// remove takes a clean entry out.
+// remove removes a clean entry.
 func (t *Table) remove(n uint32) {
 	e, s := Entry{t.lines.at(n), t}, t.store
 	t.groups[e.group].remove(slot{hashOf(e.keyBytes()), n + 1})

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// timerMagic, a time, the length of the key, the key and a name are the key of a timer (docs/protocol.md, 15.6).
+// The key of a timer consists of timerMagic, the time, the length of the record key, that key, and a name (docs/protocol.md, 15.6).
 const (
 	timerMagic  = "\xff\xfeHFT\xcb\x2e\x91"
 	timerLength = len(timerMagic) + 8
@@ -15,12 +15,12 @@ const (
 
 // Timer is one entry of a timer state.
 type Timer struct {
-	// Group is the key group, of a co-partitioned store.
+	// Group is the key group, in a co-partitioned store.
 	Group uint32
 	raw   string
 }
 
-// timerBlock is for how many bytes of timers memory is taken at a time.
+// timerBlock is how many bytes are allocated for timers at a time.
 const timerBlock = 16 << 10
 
 // NewTimer returns a timer for a time in ms since 1970 and an encoded key.
@@ -41,7 +41,7 @@ func (s *Store) NewTimer(group uint32, time int64, key []byte, name string) Time
 	return Timer{group, b.String()[from:]}
 }
 
-// readTimer returns the timer with a key of the host.
+// readTimer decodes a timer from the key under which the host stores it.
 func readTimer(group uint32, raw string) (t Timer, ok bool) {
 	t = Timer{group, raw}
 	return t, len(raw) >= timerHead && raw[:len(timerMagic)] == timerMagic && len(raw) >= timerHead+t.keyLength()
@@ -54,7 +54,7 @@ func (t Timer) Time() int64 {
 
 func (t Timer) keyLength() int { return int(t.raw[timerLength])<<8 | int(t.raw[timerLength+1]) }
 
-// Size returns how many bytes it has, with its key and name.
+// Size returns the size of the timer in bytes, including its key and name.
 func (t Timer) Size() int { return len(t.raw) }
 
 // Key returns the encoded key.
@@ -63,7 +63,7 @@ func (t Timer) Key() string { return t.raw[timerHead : timerHead+t.keyLength()] 
 // Name returns the name that distinguishes timers of the same key and time.
 func (t Timer) Name() string { return t.raw[timerHead+t.keyLength():] }
 
-// compare returns the order in which timers fire.
+// compare orders timers by when they fire.
 func (t Timer) compare(u Timer) int {
 	if c := strings.Compare(t.raw, u.raw); c != 0 {
 		return c

@@ -13,10 +13,11 @@ import (
 // timerChange sets or deletes a timer.
 type timerChange struct {
 	raw    string
-	number int // ofHost: the host has the timer
+	number int // ofHost for a timer that came from the host
 	group  uint32
 	set    bool
-	// void: it has fired before it left. repeats: in a run, it stands for older changes of its timer, too.
+	// void is set if the timer fired before the change was flushed. repeats is set if, in a run, this change also represents older
+	// changes of the same timer.
 	void, repeats bool
 }
 
@@ -27,15 +28,15 @@ func (c *timerChange) timer() Timer { return Timer{c.group, c.raw} }
 // timerRun has changes of timers that are due, each timer once, in the order in which they fire.
 type timerRun struct {
 	left []timerChange
-	// known is how many of them Upcoming has told of.
+	// known is the number of those timers that Upcoming has already returned.
 	known int
 }
 
-// fewTimers are not worth a look at their state before they fire.
+// fewTimers is the number of timers below which prefetching their state is not worthwhile.
 const fewTimers = 16
 
-// newTimerRun has the newest one of the changes of each timer, which are in the order of their numbers. Their bytes are copied, so
-// that they lie in order, too.
+// newTimerRun returns a run with the newest change of each timer. changes must be sorted by number. The timers' bytes are copied,
+// so that they are in order in memory too.
 func (s *Store) newTimerRun(changes []timerChange) *timerRun {
 	order := keysort.Order(&s.timerOrder, len(changes), func(i uint32) string { return changes[i].raw },
 		func(i, j uint32) int { return cmp.Compare(changes[i].group, changes[j].group) })
@@ -63,7 +64,7 @@ func (s *Store) newTimerRun(changes []timerChange) *timerRun {
 	return run
 }
 
-// readTimers takes an answer of the host apart.
+// readTimers decodes an answer from the host.
 func readTimers(a *holdfastv1.Timers, coPartitioned bool) ([]timerChange, error) {
 	if a == nil {
 		return nil, fmt.Errorf("%w: no timers", ErrMalformed)
@@ -88,7 +89,7 @@ func readTimers(a *holdfastv1.Timers, coPartitioned bool) ([]timerChange, error)
 	return page, nil
 }
 
-// timerRuns are runs that have something left, as a heap: that with the first timer is at index 0.
+// timerRuns is a heap of non-empty runs. The run with the earliest timer is at index 0.
 type timerRuns []*timerRun
 
 func (h *timerRuns) add(run *timerRun) {
@@ -97,7 +98,7 @@ func (h *timerRuns) add(run *timerRun) {
 	}
 }
 
-// pop takes the first timer out of all runs and returns its newest change. alone: there was no other one.
+// pop removes the earliest timer from all runs, and returns its newest change. alone is true if the timer had no other change.
 func (h *timerRuns) pop() (newest timerChange, alone bool) {
 	newest = h.next()
 	alone = !newest.repeats

@@ -9,37 +9,38 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Timers is a state of timers. The host has them, ordered by time; here are only the changes that it may not know of, and those
-// timers that are about to fire.
+// Timers is a state that holds timers. The host stores them, ordered by time. This type holds only the changes that the host may
+// lack, and the timers that are about to fire.
 //
-// Changes are written one after the other, and nobody looks for a timer among them: they are sorted when they leave, and when their
-// time has come. So memory is read in order, which is several times as fast as a table of them.
+// Changes are appended to a log, which is never searched. They are sorted when they are flushed and when they become due. Memory is
+// thus read sequentially, which is several times faster than a lookup table.
 type Timers struct {
 	store *Store
 	id    uint32
-	// changes have numbers, and first is that of the first one. Those before framed are in frames, those before taken in frames or in
-	// outgoing, and those before sealed in a seal.
+	// Changes are numbered, and first is the number of changes[0]. The changes before framed are in frames, those before taken are
+	// in frames or in outgoing, and those before sealed are sealed.
 	changes                      []timerChange
 	first, framed, taken, sealed int
 	outgoing                     []timerChange
-	// sent says with which frames the host has the changes before framed.
+	// sent records which frames carry the changes before framed.
 	sent []timersSent
 
-	// reached is how far the timers are run. After it, the host has none before hostNext that is not in changes, and there is none in
-	// these before ownNext.
+	// reached is the time up to which timers are due. After that time, hostNext is a lower bound for the host's timers that are not
+	// in changes, and ownNext is a lower bound for the timers in changes.
 	reached, hostNext, ownNext int64
-	// runs are what is due: changes, and page, which the host has named. asks: it may have more.
+	// runs holds the due timers, from changes and from page, which is the host's last answer. asks is set if the host may have more
+	// due timers.
 	runs timerRuns
 	page *timerRun
 	asks bool
-	// fresh are changes of times that were reached already, which are in no run yet, and least is the first one of them to be due.
+	// fresh holds changes for times that were already reached, and that are not in a run yet. least is the earliest of them.
 	fresh []timerChange
 	least Timer
-	// after is the last timer that was due. Of those up to it the host has nothing to say.
+	// after is the last timer that was due. The host is asked only for later timers.
 	after string
 }
 
-// timersSent is a frame, and the number of the first change that is not in it or before it.
+// timersSent identifies a frame, and the number of the first change that is not in that frame or an earlier one.
 type timersSent struct {
 	seq uint64
 	end int
@@ -90,7 +91,7 @@ func (t *Timers) Next() int64 {
 // Firing reports whether timers may be due which have not fired.
 func (t *Timers) Firing() bool { return len(t.runs) > 0 || len(t.fresh) > 0 || t.asks }
 
-// Reached returns the time up to which timers are due; math.MinInt64 at the beginning.
+// Reached returns the time up to which timers are due. It is math.MinInt64 at first.
 func (t *Timers) Reached() int64 { return t.reached }
 
 // Reach makes every timer up to a time due.
@@ -101,7 +102,7 @@ func (t *Timers) Reach(until int64) {
 	t.collect(until)
 }
 
-// collect makes a run of the changes whose time has come.
+// collect builds a run from the changes that are due.
 func (t *Timers) collect(until int64) {
 	from := t.reached
 	t.reached = max(from, until)
@@ -132,7 +133,7 @@ func (t *Timers) Ask() {
 	}
 }
 
-// waits reports whether the next timer may be one that the host has yet to name.
+// waits reports whether the next timer may be one that has not been fetched from the host yet.
 func (t *Timers) waits() bool { return t.asks && len(t.page.left) == 0 }
 
 // Question returns the request that the host must answer before the next timer can fire, or nil.
@@ -143,7 +144,7 @@ func (t *Timers) Question() *holdfastv1.KeySection {
 	return &holdfastv1.KeySection{StateId: t.id, Due: &holdfastv1.DueTimers{UntilMs: new(t.reached), After: []byte(t.after)}}
 }
 
-// Answer takes the host's answer to Question: the timers up to a time that is not before Reached.
+// Answer handles the host's answer to Question. The answer lists the timers up to a time that is not before Reached.
 func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	page, err := readTimers(a, t.store.coPartitioned)
 	if err != nil {
@@ -162,7 +163,7 @@ func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	return nil
 }
 
-// front returns the run with the next timer, nil where there is none or the host has to be asked.
+// front returns the run with the next timer. It returns nil if there is no such timer, or if the host must be asked first.
 func (t *Timers) front() *timerRun {
 	if t.waits() {
 		return nil
@@ -220,7 +221,7 @@ func (t *Timers) PopDueExcept(keys map[string]struct{}) (timer Timer, ok bool) {
 	return Timer{}, false
 }
 
-// forget drops changes that the host has.
+// forget drops the changes that the host has acknowledged.
 func (t *Timers) forget() {
 	end := t.first
 	for len(t.sent) > 0 && t.sent[0].seq <= t.store.acked {
@@ -237,8 +238,8 @@ func (t *Timers) forget() {
 	t.changes, t.first = slices.Delete(t.changes, 0, end-t.first), end
 }
 
-// takeTimers adds changes of timers to a frame, and returns false where there is no room left. They leave in their order, which
-// is what the host keeps them in.
+// takeTimers adds timer changes to a frame, and returns false if the frame is full. The changes are sent sorted, in the order in
+// which the host stores timers.
 func (f *frameBuilder) takeTimers(t *Timers) bool {
 	for {
 		f.listed = len(t.outgoing)
@@ -257,7 +258,7 @@ func (f *frameBuilder) takeTimers(t *Timers) bool {
 			f.took(1, len(c.raw))
 		}
 		if t.framed < t.taken {
-			sent := timersSent{end: t.taken} // where nothing was left of the changes there is no frame to wait for
+			sent := timersSent{end: t.taken} // if the changes cancelled out, there is no frame to wait for
 			if f.listed > 0 {
 				sent.seq = f.seq
 			}
@@ -270,7 +271,8 @@ func (f *frameBuilder) takeTimers(t *Timers) bool {
 	}
 }
 
-// takeMoreTimers fills outgoing with the newest change of each timer, of those that may be in a frame; false: there are none.
+// takeMoreTimers fills outgoing with the newest change of each timer, among the changes that may be flushed now. It returns false
+// if there are none.
 func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
 	limit := t.end()
 	if t.store.sealedGen != 0 {
@@ -297,7 +299,7 @@ func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
 	return true
 }
 
-// took counts changes of timers that are in a frame, or need to be in none.
+// took accounts for timer changes that are in a frame, or that need not be sent.
 func (f *frameBuilder) took(changes, bytes int) {
 	f.store.unflushed -= bytes
 	f.store.pendingCount -= changes

@@ -28,7 +28,7 @@ func (s *TimerScan) Question() *holdfastv1.KeySection {
 	return &holdfastv1.KeySection{StateId: s.of.id, Due: &holdfastv1.DueTimers{UntilMs: new(s.Reached()), After: []byte(s.after)}}
 }
 
-// Answer takes a page.
+// Answer handles one page of timers.
 func (s *TimerScan) Answer(a *holdfastv1.Timers, _ int64) error {
 	page, err := readTimers(a, s.of.store.coPartitioned)
 	if err != nil {

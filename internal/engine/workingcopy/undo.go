@@ -2,22 +2,23 @@ package workingcopy
 
 import "github.com/holdfast-io/holdfast/internal/statevalue"
 
-// journal has what entries were before their changes since Begin, in the order of these.
+// journal records the previous state of each entry for every change since Begin, in the order of the changes.
 type journal struct {
 	changes []before
 	timers  []timerBefore
-	bytes   []byte // values of changes, one after the other
+	bytes   []byte // the previous values, concatenated
 }
 
 // before is an entry as it was before a change.
 type before struct {
 	entry Entry
 	found bool
-	// value bounds it in the bytes of the journal, and operand that of the pending change.
+	// value locates the previous value in the journal's bytes, and operand locates the operand of the pending change.
 	value, operand span
-	// detail is a copy of the entry's, with the same bytes and maps: what the change did in them is taken back too.
+	// detail is a shallow copy of the entry's detail. It shares the bytes and maps, so changes to those have to be undone
+	// separately.
 	detail detail
-	// key is what changed in the maps, if that was one key: a map may be large.
+	// key is the map key that changed, if only one did. Saving just that key avoids copying a large map.
 	key                 *string
 	cell                cell
 	pending             []byte
@@ -75,12 +76,12 @@ func (j *journal) keep(b []byte) span {
 
 func (j *journal) of(s span) []byte { return j.bytes[s.from:s.to] }
 
-// note keeps the value of an entry without a detail.
+// note saves the value of an entry without a detail.
 func (j *journal) note(e Entry) {
 	j.changes = append(j.changes, before{entry: e, found: e.found, value: j.keep(e.valueBytes())})
 }
 
-// noteOp keeps what an operation on a value or a list changes. What grows at its end alone needs no copy.
+// noteOp saves the state that an operation on a value or a list will change. Data that only grows at its end needs no copy.
 func (j *journal) noteOp(e Entry, op statevalue.Op) {
 	b := before{entry: e, found: e.found, detail: *e.detail()}
 	if op != statevalue.OpAppend || e.table.rules.State.TTLMs > 0 {
@@ -89,7 +90,7 @@ func (j *journal) noteOp(e Entry, op statevalue.Op) {
 	j.changes = append(j.changes, b)
 }
 
-// noteKey keeps what a change of one key of a map changes.
+// noteKey saves the state that a change to one map key will overwrite.
 func (j *journal) noteKey(e Entry, key string) {
 	b := before{entry: e, found: e.found, detail: *e.detail(), key: &key}
 	b.cell, b.hadCell = b.detail.cells[key]
@@ -97,12 +98,12 @@ func (j *journal) noteKey(e Entry, key string) {
 	j.changes = append(j.changes, b)
 }
 
-// noteAll is for a change that gives the entry a new value or new maps, and leaves the old ones as they are.
+// noteAll saves the state before a change that gives the entry a new value or new maps, and leaves the old ones intact.
 func (j *journal) noteAll(e Entry) {
 	j.changes = append(j.changes, before{entry: e, found: e.found, detail: *e.detail()})
 }
 
-// restore takes back one change of an entry with a detail. Its place in the lists of what changed stays.
+// restore undoes one change of an entry with a detail. The entry stays in the lists of changed entries.
 func (j *journal) restore(b *before) {
 	d, old := b.entry.detail(), &b.detail
 	copy(old.value, j.of(b.value))
@@ -115,7 +116,7 @@ func (j *journal) restore(b *before) {
 	d.known, d.divided, d.value, d.cells, d.size, d.pending = old.known, old.divided, old.value, old.cells, old.size, old.pending
 	d.order = nil
 	if d.divided {
-		// What was read since is still there.
+		// Cells that were read since then stay cached.
 		d.size = 0
 		for key, c := range d.cells {
 			d.size += b.entry.cellSize(key, c.value)
@@ -133,7 +134,7 @@ func putBack[V any](m map[string]V, key string, value V, had bool) {
 	}
 }
 
-// timerBefore says that a change of a timer was added, and how many fresh ones there were before.
+// timerBefore records that a timer change was added, and the length of fresh before that.
 type timerBefore struct {
 	timers *Timers
 	fresh  int

@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// begin returns the change that takes the next operation. Where a seal holds the one
-// that is there, it moves aside.
+// begin returns the change to which the next operation is added. If the current change is sealed, begin moves it aside first.
 func (e Entry) begin() *change {
 	s, d := e.table.store, e.detail()
 	switch {
@@ -24,8 +23,7 @@ func (e Entry) begin() *change {
 	return &d.pending
 }
 
-// Apply applies an operation to the entry of a value or a list. It may wait for its
-// Get. The operand is copied.
+// Apply applies an operation to the entry of a value or a list. The entry may still be waiting for its Get. The operand is copied.
 func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	d, r := e.detail(), e.table.rules
 	if d.known && op == statevalue.OpDelete && !e.found {
@@ -42,7 +40,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 		j.noteOp(e, op)
 	}
 	if d.divided && (op == statevalue.OpPut || op == statevalue.OpDelete) {
-		// Nothing of the parts is left.
+		// The operation replaces all parts.
 		d.divided, d.known, d.value, e.found = false, true, nil, false
 		*c = change{op: statevalue.OpDelete}
 	}
@@ -53,7 +51,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	}
 	if d.known {
 		if e.over() {
-			// On a host it may still be there when the operation comes.
+			// The host may still have the expired value when the operation arrives.
 			c.add(r.State, statevalue.OpDelete, nil)
 		}
 		if err := e.combine(op, operand); err != nil {
@@ -65,7 +63,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	return nil
 }
 
-// over reports whether the one value of a known entry is over.
+// over reports whether the single value of a known entry has expired.
 func (e Entry) over() bool {
 	t := e.table.rules.State
 	if t.Kind != statevalue.Value || t.TTLMs == 0 || !e.found {
@@ -191,10 +189,10 @@ func (e Entry) DropExpired() {
 	e.settle()
 }
 
-// dividedAnswer is what ValueSection.found has for a divided list or map.
+// dividedAnswer is the value of ValueSection.found for a divided list or map.
 const dividedAnswer = 2
 
-// fill gives an entry the value that the host has, and what happened to it since.
+// fill sets an entry to the host's value, with the later local changes applied.
 func (e Entry) fill(value []byte, answer byte) error {
 	d, found := e.detail(), answer == 1
 	changes := []*change{&d.pending}
