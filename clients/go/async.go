@@ -11,7 +11,7 @@ import (
 
 // AsyncOptions limit the calls of [MapAsync]. A field that is 0 has its default.
 type AsyncOptions struct {
-	// Capacity is how many calls of a subtask may be under way at once. The default is 100.
+	// Capacity is how many calls of a subtask may be in flight at once. The default is 100.
 	Capacity int
 	// Timeout is how long one value may take, including its retries. The default is one minute.
 	Timeout time.Duration

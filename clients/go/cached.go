@@ -28,7 +28,7 @@ type cache[K comparable, V any] struct {
 	byUse list.List
 }
 
-// cacheEntry is one call of load, made with the context of its first caller. The fields after done are set before it is closed.
+// cacheEntry is one call of load, made with the context of its first caller. The fields after done are set before done is closed.
 type cacheEntry[K comparable, V any] struct {
 	key     K
 	ctx     context.Context
@@ -36,7 +36,7 @@ type cacheEntry[K comparable, V any] struct {
 	value   V
 	err     error
 	expires time.Time
-	// abandoned is set if the call has failed after its context had ended. That is no error of the other callers.
+	// abandoned is set if the call failed after its context had ended. The other callers must not get that error.
 	abandoned bool
 }
 

@@ -15,10 +15,10 @@ import (
 
 // Committed is a batch of output whose checkpoint has completed. If it is delivered again, all its fields are the same.
 type Committed[T any] struct {
-	// ID belongs to no other batch. Use it as an idempotency key.
+	// ID identifies the batch uniquely. Use it as an idempotency key.
 	ID string
-	// Sink names a sequence of batches, in which Position rises. A restore, a new version and a rescale each start a new sequence. To
-	// recognize repeated batches, store both in the transaction that writes the values.
+	// Sink names a sequence of batches, within which Position increases. A restore, a new version and a rescale each start a new
+	// sequence. To recognize repeated batches, store both in the transaction that writes the values.
 	Sink     string
 	Position uint64
 	Values   []T
@@ -29,9 +29,9 @@ type Committed[T any] struct {
 	reject  func(i int, reason string)
 }
 
-// ValueID returns an id of value i that no other value has.
+// ValueID returns a unique id for value i.
 func (b Committed[T]) ValueID(i int) string {
-	if b.offsets == nil { // in a batch that a test has made
+	if b.offsets == nil { // the batch was created by a test
 		return fmt.Sprintf("%s/%d", b.ID, i)
 	}
 	return fmt.Sprintf("%s/%d", b.ID, b.offsets[i])
@@ -47,8 +47,8 @@ func (b Committed[T]) Reject(i int, reason string) {
 }
 
 // SinkCommitted calls write with each batch of the stream's values once their checkpoint has completed. One process of the job gets
-// all batches, one at a time and in order. A batch comes again until write returns nil, and may come again after a crash, so a target
-// that recognizes [Committed.ID] gets each value exactly once.
+// all batches, one at a time and in order. A batch is redelivered until write returns nil, and may be redelivered after a crash, so
+// a target that recognizes [Committed.ID] gets each value exactly once.
 //
 // Values wait in the cluster in the encoding of [ToRow], so only their exported fields arrive. The job takes a checkpoint every 10
 // seconds unless it sets an interval.
@@ -90,7 +90,7 @@ func deliver[T any](ctx context.Context, m *simplev1.DeliverResponse, write func
 	return rejections, err
 }
 
-// shortReason returns text that a message can carry, and that is not empty.
+// shortReason turns text into a non-empty reason that fits into a message.
 func shortReason(text string) string {
 	return cmp.Or(strings.ToValidUTF8(text[:min(len(text), 500)], "?"), "no reason was given")
 }

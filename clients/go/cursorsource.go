@@ -34,7 +34,8 @@ type Page[T any] struct {
 	Cursor string
 	// End reports that the split has no more values. It is never read again.
 	End bool
-	// Wait is the least time until the next read of the split. By default only an empty page is followed by a pause, of one second.
+	// Wait is the minimum time until the next read of the split. By default, the source pauses only after an empty page, for one
+	// second.
 	Wait time.Duration
 }
 

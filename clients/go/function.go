@@ -14,11 +14,11 @@ type Record = source.Record
 // Deserializer turns a record into a value. If it returns an error, the job's [RecordErrorAction] applies.
 type Deserializer[T any] func(Record) (T, error)
 
-// SimpleStringSchema returns a [Deserializer] that returns the record's value as a string. A null value becomes an empty string.
+// SimpleStringSchema is a [Deserializer] that returns the record's value as a string. A null value becomes an empty string.
 func SimpleStringSchema(r Record) (string, error) { return string(r.Value), nil }
 
-// SimpleBytesSchema returns a [Deserializer] that returns the record's value without copying it. Functions may read the bytes until
-// they return, and must copy any that they keep. A null value becomes nil.
+// SimpleBytesSchema is a [Deserializer] that returns the record's value without copying it. Functions may read the bytes until they
+// return, and must copy any that they keep. A null value becomes nil.
 func SimpleBytesSchema(r Record) ([]byte, error) { return r.Value, nil }
 
 // Collector receives the values that a function emits.

@@ -30,8 +30,8 @@ func NewQueryClient(options ...Option) (*QueryClient, error) {
 // Close closes the connections to the nodes.
 func (c *QueryClient) Close() error { return c.querier.Close() }
 
-// StateQuery reads one state from the newest completed checkpoint, so a failure never takes an answer back. K is the type of the stream's
-// keys. While nodes fail, its methods retry until ctx ends, for at most 30 seconds. A refusal is a [*StatusError].
+// StateQuery reads one state from the newest completed checkpoint, so a failure never invalidates an answer. K is the type of the
+// stream's keys. While nodes fail, its methods retry until ctx ends, for at most 30 seconds. A refusal is a [*StatusError].
 type StateQuery[K Key, V any] struct {
 	target queryTarget
 	decode func([]byte) (V, error)
@@ -146,7 +146,7 @@ func (c *QueryClient) target(job, operator string, d *holdfastv1.StateDescriptor
 	return queryTarget{client: c, job: job, operator: operator, state: state, err: err}
 }
 
-// Live returns a query for the working state, which is fresher but goes back after a failure.
+// Live returns a query for the working state, which is fresher but may be rolled back after a failure.
 func (q StateQuery[K, V]) Live() StateQuery[K, V] {
 	q.target.live = true
 	return q

@@ -17,7 +17,7 @@ type RestartStrategy interface {
 
 type restartStrategy struct {
 	p *holdfastv1.RestartStrategy
-	// problem is told by Execute.
+	// problem is an invalid setting, which Execute reports.
 	problem error
 }
 
@@ -61,8 +61,7 @@ func ExponentialDelayRestart(d ExponentialDelay) RestartStrategy {
 	}), problem}
 }
 
-// notNegative guards what becomes an unsigned number, where -1 ms would be for
-// ever.
+// notNegative rejects a negative duration. Durations are sent as unsigned numbers, in which -1 ms would mean forever.
 func notNegative(what string, d time.Duration) error {
 	if d < 0 {
 		return fmt.Errorf("%s must not be negative, got %s", what, d)

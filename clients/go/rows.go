@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rowcodec"
 )
 
-// FromRow is the [Deserializer] for files, and for Kafka topics with a format. It works like [JSON], but a numeric field also takes a
-// decimal, NaN or an infinity, which rows have as text. The null types of database/sql take a value or null.
+// FromRow is the [Deserializer] for files, and for Kafka topics with a format. It works like [JSON], but a numeric field also takes
+// a decimal, NaN or an infinity, which rows encode as text. The null types of database/sql take a value or null.
 //
 // Use json.Number for decimals that must keep their digits, time.Time for instants, and strings for dates and local times. In a
 // map[string]any, all numbers are json.Number.
@@ -24,9 +24,9 @@ func FromRow[T any](r Record) (v T, err error) {
 	return rowcodec.Decode[T](r.Value)
 }
 
-// ToRow is the [Serializer] for files, PostgreSQL, and Kafka topics with a format. It works like [JSONSerializer], but also writes NaN
-// and the infinities, writes sql.NullString and its kin as their value or null, and lets the sink tell bytes from text. A field that is
-// left out takes its column's default in an insert, and keeps its column in an upsert.
+// ToRow is the [Serializer] for files, PostgreSQL, and Kafka topics with a format. It works like [JSONSerializer], but also writes
+// NaN and the infinities, writes sql.NullString and similar types as their value or null, and lets the sink tell bytes from text. A
+// field that is left out takes its column's default in an insert, and leaves its column unchanged in an upsert.
 func ToRow[T any](value T, r *sink.Record) (err error) {
 	r.Value, err = rowcodec.Append(r.Value, value)
 	return err

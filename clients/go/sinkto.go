@@ -9,7 +9,7 @@ import (
 // an error, the job's [RecordErrorAction] applies.
 type Serializer[T any] func(value T, r *sink.Record) error
 
-// SimpleStringSerializer returns a [Serializer] that writes a string as the record's value.
+// SimpleStringSerializer is a [Serializer] that writes a string as the record's value.
 func SimpleStringSerializer(value string, r *sink.Record) error {
 	r.Value = append(r.Value, value...)
 	return nil

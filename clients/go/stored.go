@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The methods Stored tell package savepoint how a state is written.
+// The Stored methods tell package savepoint how a state is encoded.
 
 func storedState[T any](s state.Spec[T], kind holdfastv1.StateKind, keyType string) (stored.State[T], error) {
 	d, values, err := state.Describe(s, kind, keyType)

@@ -1,7 +1,8 @@
 // Package connector has a source and a sink for any connector of the nodes, given its name and its properties. The nodes validate both
 // when the job starts. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
 //
-// The packages filesystem and postgres have typed builders for the connectors that every node has. Kafka has the package kafka.
+// The packages filesystem and postgres have typed builders for the connectors that every node has. For Kafka, use the package
+// kafka.
 package connector
 
 import (

@@ -165,7 +165,7 @@ func (r *reader) generate(b *source.Batch, i int) {
 	b.Append(source.Entry{Split: i, Offset: offset, LeaderEpoch: -1, Key: r.key, Value: r.value})
 }
 
-// mix returns the finalizer of splitmix64: it spreads neighbouring numbers.
+// mix applies the finalizer of splitmix64, which scatters neighbouring numbers.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -181,7 +181,7 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return dst
 }
 
-// CommitForDisplay implements source.Reader; there is nowhere to show it.
+// CommitForDisplay implements source.Reader. It does nothing, because there is nowhere to show positions.
 func (r *reader) CommitForDisplay([]source.Position) {}
 
 // Close implements source.Reader.

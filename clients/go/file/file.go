@@ -95,7 +95,7 @@ type reader struct {
 	lines  []*bufio.Reader
 	next   []int64
 	line   []byte
-	// current is the file that is being read; those before it are at their end.
+	// current is the index of the file being read. The earlier files have been read completely.
 	current int
 }
 
@@ -113,8 +113,8 @@ func (r *reader) Poll(_ context.Context, b *source.Batch, max int) error {
 			r.current++
 			continue
 		}
-		// The offset of a record is that of its last byte, so that the next
-		// position is, as everywhere, the offset of the last record + 1.
+		// A record's offset is the offset of its last byte. The next position is then the last record's offset plus one, as in
+		// every source.
 		r.next[r.current] += int64(n)
 		b.Append(source.Entry{
 			Split: r.current, Offset: r.next[r.current] - 1, LeaderEpoch: -1, Value: trim(r.line),
@@ -123,7 +123,7 @@ func (r *reader) Poll(_ context.Context, b *source.Batch, max int) error {
 	return nil
 }
 
-// read reads one line and returns its length with its end; 0 at the end.
+// read reads one line and returns its length, including the line ending. It returns 0 at the end of the file.
 func (r *reader) read() (int, error) {
 	r.line = r.line[:0]
 	for {
@@ -140,7 +140,7 @@ func (r *reader) read() (int, error) {
 	}
 }
 
-// trim takes the end of a line away, but never makes it null.
+// trim removes the line ending. The result is never nil.
 func trim(line []byte) []byte {
 	if n := len(line); n > 0 && line[n-1] == '\n' {
 		line = line[:n-1]
@@ -159,7 +159,7 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return dst
 }
 
-// CommitForDisplay implements source.Reader; there is nowhere to show it.
+// CommitForDisplay implements source.Reader. It does nothing, because there is nowhere to show positions.
 func (r *reader) CommitForDisplay([]source.Position) {}
 
 // Close implements source.Reader.

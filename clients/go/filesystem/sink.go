@@ -27,12 +27,13 @@ func (s *Sink) PartitionBy(parts ...string) *Sink {
 	return s.With("partition-by", strings.Join(parts, ","))
 }
 
-// WithRollover sets how long rows wait at most before they are written. The default is 5 minutes.
+// WithRollover sets the maximum time that rows wait before they are written. The default is 5 minutes.
 func (s *Sink) WithRollover(after time.Duration) *Sink {
 	return s.With("sink.rolling-policy.rollover-interval", millis(after))
 }
 
-// WithFileSize sets how many bytes of files are worth writing before the rollover. The default is 128 MiB.
+// WithFileSize sets the amount of output, in bytes, at which files are written without waiting for the rollover. The default is 128
+// MiB.
 func (s *Sink) WithFileSize(bytes int64) *Sink {
 	return s.With("sink.rolling-policy.file-size", strconv.FormatInt(bytes, 10))
 }

@@ -1,5 +1,5 @@
-// Package filesystem has the source and the sink for files that the nodes read and write, on their disks or in S3. The places must be
-// below the nodes' connector.allowed-roots. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
+// Package filesystem has the source and the sink for files that the nodes read and write, on their disks or in S3. The paths must
+// be below the nodes' connector.allowed-roots. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
 //
 // A path without a scheme is a local one, relative to the program's working directory. docs/files.md is the manual.
 package filesystem
@@ -30,7 +30,7 @@ func NewSource(path string, f format.Format) *Source {
 	return &Source{*connector.NewSource(name, urlOf(path), f)}
 }
 
-// urlOf returns a path as an absolute URL. If there is none, it returns the path, which the nodes refuse.
+// urlOf converts a path into an absolute URL. If that fails, it returns the path unchanged, and the nodes reject it.
 func urlOf(path string) string {
 	absolute, err := filepath.Abs(path)
 	if err != nil || path == "" || strings.Contains(path, "://") {

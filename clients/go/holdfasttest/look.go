@@ -77,7 +77,7 @@ func Timers[K holdfast.Key](test *Test, uid string, key K) (timers []holdfast.Ti
 // NAME.count and NAME.sum. Metrics of the same name in several functions are added up.
 func (test *Test) Metrics() map[string]float64 {
 	test.t.Helper()
-	test.start().checkpoint() // the functions are open and at rest
+	test.start().checkpoint() // makes sure that the functions are open and idle
 	registry, values := &test.probe.Load().Metrics, map[string]float64{}
 	registry.ReadGauges()
 	all, _ := registry.Values()

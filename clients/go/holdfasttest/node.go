@@ -14,7 +14,7 @@ import (
 // endOfTime is the last watermark.
 const endOfTime = math.MaxInt64
 
-// node is what the program takes for a node of a cluster. It does something only while the test waits in one of its calls.
+// node plays the part of a cluster node for the program. It acts only while the test is blocked in one of its calls.
 type node struct {
 	test   *Test
 	stream *faketest.Stream
@@ -24,7 +24,7 @@ type node struct {
 	token       uint64
 	inputs      uint64
 	checkpoints uint64
-	// through is the highest input that is processed, and ready the checkpoint.
+	// through is the highest input that has been processed, and ready is the newest checkpoint that is ready.
 	through, ready uint64
 	// reached and data are the watermark and data time. passing is set until the program has passed them on.
 	reached, data int64
@@ -43,7 +43,7 @@ func newNode(test *Test, stream *faketest.Stream, spec *holdfastv1.JobSpec) *nod
 	return n
 }
 
-// timed reports whether event time goes through the program.
+// timed reports whether the program uses event time.
 func (n *node) timed() bool {
 	for _, o := range n.spec.GetOperators() {
 		if o.GetWatermarks() != nil {
@@ -53,7 +53,7 @@ func (n *node) timed() bool {
 	return false
 }
 
-// assign begins an attempt with the state that there is.
+// assign begins an attempt with the current state.
 func (n *node) assign() {
 	n.token++
 	n.inputs, n.through = 0, 0
@@ -75,7 +75,7 @@ func (n *node) assign() {
 	}
 }
 
-// input sends a value, and waits for what follows from it.
+// input sends a value, and waits for all its effects.
 func (n *node) input(at int64, v sent) {
 	n.test.t.Helper()
 	value, err := n.test.values.Serialize(nil, v)
@@ -95,7 +95,7 @@ func (n *node) readTables() {
 	}
 }
 
-// watermark moves the watermark and data time, and waits for what follows.
+// watermark advances the watermark and data time, and waits for all effects.
 func (n *node) watermark(at, data int64) {
 	n.test.t.Helper()
 	if !n.timed() {
@@ -109,7 +109,7 @@ func (n *node) watermark(at, data int64) {
 	n.settle()
 }
 
-// settle waits until every timer that is due has fired. Those that the program has just set come with a checkpoint.
+// settle waits until every due timer has fired. It takes a checkpoint to learn of the timers that the program has just set.
 func (n *node) settle() {
 	n.test.t.Helper()
 	if len(n.state.timers) == 0 {
@@ -117,13 +117,13 @@ func (n *node) settle() {
 	}
 	event := n.reached
 	if n.spec.GetStrictTime() {
-		event = math.MinInt64 // timers for a time that is over wait for the next watermark
+		event = math.MinInt64 // timers for a past time wait for the next watermark
 	}
 	for n.checkpoint(); n.state.due(event, max(n.data, math.MinInt64+1), n.test.clock.Now()); n.checkpoint() {
 	}
 }
 
-// checkpoint lets the program write all that it has changed.
+// checkpoint makes the program flush all its changes.
 func (n *node) checkpoint() {
 	n.test.t.Helper()
 	n.checkpoints++
@@ -141,7 +141,7 @@ func (n *node) restart() {
 // answersWithin is how long a function may take for a value.
 const answersWithin = time.Minute
 
-// until answers the program until something has happened.
+// until answers the program's messages until done returns true.
 func (n *node) until(done func() bool) {
 	n.test.t.Helper()
 	for deadline := time.Now().Add(answersWithin); !done(); {
@@ -163,7 +163,7 @@ func (test *Test) ended() error {
 	return err
 }
 
-// take does what a node does with a message. Those of an attempt that was taken away are dropped.
+// take handles a message as a node would. It drops messages from an attempt that was taken away.
 func (n *node) take(m *holdfastv1.OperatorMessage) {
 	n.test.t.Helper()
 	switch m := m.GetMessage().(type) {

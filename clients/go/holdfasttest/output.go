@@ -31,7 +31,7 @@ func NewOutput[T any](test *Test, s holdfast.Stream[T]) *Output[T] {
 	return out
 }
 
-// tap is the function that notes the values.
+// tap is the function that records the values.
 type tap[T any] struct {
 	out  *Output[T]
 	time *holdfast.TimerService
@@ -77,7 +77,7 @@ func (o *Output[T]) Take() []T {
 // Expect fails the test unless exactly these values were emitted, in this order, since the output was last taken or checked.
 func (o *Output[T]) Expect(values ...T) {
 	o.test.t.Helper()
-	if n := o.test.start(); len(values) > 0 { // to expect nothing leaves values waiting for their table
+	if n := o.test.start(); len(values) > 0 { // expecting no values leaves values waiting for their table
 		n.readTables()
 	}
 	var got []T

@@ -14,14 +14,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// state is what nodes keep of a program. Lists and maps are in one piece.
+// state holds the program's state as nodes would store it. Lists and maps are never divided.
 type state struct {
 	ids         []*holdfastv1.StateId
 	descriptors map[uint32]*holdfastv1.StateDescriptor
 	values      map[uint32]map[string][]byte
-	// timers are the numbers of the states that have timers, with their clocks.
+	// timers maps the id of each timer state to its time domain.
 	timers map[uint32]holdfast.TimeDomain
-	// lags has, for the timers of data time, by how much their operator's data time is behind that of the test.
+	// lags holds, for each state of data-time timers, how far its operator's data time trails the test's data time.
 	lags map[uint32]int64
 }
 
@@ -33,7 +33,7 @@ func newState(spec *holdfastv1.JobSpec) *state {
 	s.lags = map[uint32]int64{}
 	for _, o := range spec.GetOperators() {
 		for _, d := range o.GetStates() {
-			if d.GetOnlyIfRestored() { // no earlier version of the program has had it
+			if d.GetOnlyIfRestored() { // there is no earlier version of the program to restore it from
 				continue
 			}
 			id := uint32(len(s.ids) + 1)
@@ -53,8 +53,8 @@ func newState(spec *holdfastv1.JobSpec) *state {
 	return s
 }
 
-// lagOf returns by how much the data time of an operator is behind. Final has no definition that tells, so the test does not wait for its
-// timers: they all fire with a watermark.
+// lagOf returns how far an operator's data time trails the test's. The operator of Final has no definition from which to compute
+// the lag, so the test does not wait for its timers. They all fire with a watermark.
 func lagOf(o *holdfastv1.Operator) int64 {
 	if o.GetDefinition() == nil {
 		return math.MaxInt64
@@ -92,14 +92,14 @@ func (s *state) answer(g *holdfastv1.Get, now int64) *holdfastv1.Values {
 	return v
 }
 
-// timer is one as it is stored (docs/protocol.md, 15.6).
+// timer is a timer in its stored form (docs/protocol.md, 15.6).
 type timer struct {
 	time      int64
 	key, name string
 	stored    string
 }
 
-// timerHead is what comes before the key: what all timers begin with, the time, and the length of the key.
+// timerHead is the number of bytes before the key: the common prefix, the time, and the length of the key.
 const timerHead = 18
 
 func timerOf(stored string) timer {
@@ -108,7 +108,7 @@ func timerOf(stored string) timer {
 	return timer{int64(binary.BigEndian.Uint64(b[8:]) ^ 1<<63), stored[timerHead:end], stored[end:], stored}
 }
 
-// compare returns the order of a node: by time, then by key, shorter ones first, and by name.
+// compare orders timers as a node does: by time, then by key (shorter keys first), then by name.
 func (t timer) compare(o timer) int { return strings.Compare(t.stored, o.stored) }
 
 // sorted returns the timers of a state in the order in which they fire.
@@ -140,7 +140,7 @@ func (s *state) answerDue(sec *holdfastv1.KeySection, now int64) *holdfastv1.Tim
 	return out
 }
 
-// due reports whether a timer is to fire.
+// due reports whether any timer is due.
 func (s *state) due(watermark, data, now int64) bool {
 	for id, domain := range s.timers {
 		until := map[holdfast.TimeDomain]int64{holdfast.EventTime: watermark, holdfast.ProcessingTime: now, dataTime: data}[domain]
@@ -168,7 +168,7 @@ func (s *state) find(uid, name string) (uint32, error) {
 	return 0, fmt.Errorf("operator %q has no state %q; there are: %s", uid, name, strings.Join(known, ", "))
 }
 
-// live returns what a key has in a state, without what is over.
+// live returns the value of a key in a state, without expired data.
 func (s *state) live(id uint32, key []byte, now int64) (value []byte, rules statevalue.State, found bool) {
 	rules = faketest.Rules(s.descriptors[id])
 	stored, found := s.values[id][string(key)]

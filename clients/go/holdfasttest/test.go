@@ -1,5 +1,5 @@
-// Package holdfasttest tests functions without a cluster: a test sends values with their times, watermarks and the passing of time,
-// and looks at what comes out, at state and at timers.
+// Package holdfasttest tests functions without a cluster. A test sends values with their timestamps, advances the watermark and the
+// clock, and inspects the output, the state and the timers.
 //
 //	test := holdfasttest.New(t)
 //	words := holdfasttest.NewInput[string](test)
@@ -81,10 +81,10 @@ func submit(r *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
 	return &holdfastv1.SubmitResponse{JobId: "test", Spec: r.GetSpec(), Streams: 1}, nil
 }
 
-// sourceUID and inputsUID are of the operators before those of the program.
+// sourceUID and inputsUID are the uids of the test's own operators, which feed the program's operators.
 const sourceUID, inputsUID = "holdfasttest-source", "holdfasttest-inputs"
 
-// start executes the program before the first thing that happens.
+// start executes the program if it is not running yet.
 func (test *Test) start() *node {
 	test.t.Helper()
 	if test.node != nil {
@@ -177,7 +177,7 @@ func NewInput[T any](test *Test) *Input[T] {
 	uid := fmt.Sprintf("holdfasttest-input-%d", in.index)
 	in.Stream = holdfast.FlatMap(test.all, uid, holdfast.FlatMapFunc[any, T](func(v any, out holdfast.Collector[T]) error {
 		if s := v.(sent); s.input == in.index {
-			value, _ := s.value.(T) // a nil of an interface has no type
+			value, _ := s.value.(T) // a nil interface value has no type
 			out.Collect(value)
 		}
 		return nil
@@ -207,7 +207,7 @@ func (in *Input[T]) SendAt(time int64, values ...T) {
 	}
 }
 
-// logged passes what the client has to say on to the test.
+// logged forwards the client's log lines to the test's log.
 type logged struct{ t testing.TB }
 
 // Write implements io.Writer.

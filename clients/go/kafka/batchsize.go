@@ -14,29 +14,30 @@ import (
 )
 
 const (
-	// batchRoom is what a batch of one record has beside its key, value and headers, at most.
+	// batchRoom is the maximum overhead of a batch with one record, in addition to the record's key, value and headers.
 	batchRoom = 100
-	// askTimeout bounds the question how much a topic takes. Nothing is written to the topic meanwhile.
+	// askTimeout limits the request for a topic's maximum message size. Nothing is written to the topic meanwhile.
 	askTimeout = 5 * time.Second
 )
 
-// batchSizes bound the batches of each topic, in bytes: one that takes less than usual would refuse ordinary records together.
-// franz-go does not divide a batch that is refused. So the topic is asked, and where that is not allowed the next attempt has
-// smaller ones.
+// batchSizes limits the size in bytes of the batches for each topic. A topic with an unusually low limit would otherwise reject a
+// batch of ordinary records, and franz-go does not split a rejected batch. So the sink asks for the topic's limit. If that request
+// is not permitted, the next attempt after a rejection uses smaller batches.
 type batchSizes struct {
 	learned *learnedSizes
 	usual   int32
 	asked   *kgo.Client // that asks topics
-	// compressed: the bound of a topic is for what is compressed, and that of a batch is not.
+	// compressed is set if batches are compressed. A topic's limit then applies to the compressed size, but a batch's limit to the
+	// uncompressed size.
 	compressed bool
 
 	mu     sync.Mutex
-	limits map[string]int32 // max.message.bytes by topic; 0: nobody says
+	limits map[string]int32 // max.message.bytes by topic, or 0 if unknown
 	bounds map[string]int32
 	told   string // of timestamps
 }
 
-// learnedSizes are those that attempts of a sink have learned from refusals.
+// learnedSizes holds the batch sizes that a sink's attempts have learned from rejected batches.
 type learnedSizes struct {
 	mu sync.Mutex
 	by map[string]int32
@@ -46,9 +47,9 @@ func newBatchSizes(learned *learnedSizes, usual int32, compressed bool, asked *k
 	return &batchSizes{learned: learned, usual: usual, compressed: compressed, asked: asked, limits: map[string]int32{}, bounds: map[string]int32{}}
 }
 
-// of returns the bound for a topic. franz-go asks for it whenever it has looked up the topic.
+// of returns the batch size limit for a topic. franz-go calls it each time it has looked up the topic.
 func (b *batchSizes) of(topic string) int32 {
-	if topic == "" { // for no topic: the options are looked at
+	if topic == "" { // franz-go passes no topic while it validates its options
 		return b.usual
 	}
 	b.mu.Lock()
@@ -70,7 +71,7 @@ func (b *batchSizes) of(topic string) int32 {
 	return bound
 }
 
-// ask is max.message.bytes of a topic, 0 where nobody says.
+// ask returns the max.message.bytes of a topic, or 0 if the brokers do not report it.
 func (b *batchSizes) ask(topic string) int32 {
 	if b.compressed {
 		return 0
@@ -79,7 +80,7 @@ func (b *batchSizes) ask(topic string) int32 {
 	return int32(n)
 }
 
-// setting returns a property of a topic, "" where nobody says.
+// setting returns a configuration value of a topic, or "" if the brokers do not report it.
 func (b *batchSizes) setting(topic, name string) string {
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, []string{name}
@@ -101,7 +102,7 @@ func (b *batchSizes) setting(topic, name string) string {
 	return ""
 }
 
-// misdated names the time that a topic does not take, and the setting by which it does not.
+// misdated returns an error that names the timestamp that a topic has rejected, and the setting that forbids it.
 func (b *batchSizes) misdated(r *kgo.Record, at time.Time, err error) error {
 	name := "message.timestamp.before.max.ms"
 	if at.After(time.Now()) {
@@ -109,7 +110,7 @@ func (b *batchSizes) misdated(r *kgo.Record, at time.Time, err error) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.told == "" { // once: every record of the batch has this error
+	if b.told == "" { // ask only once, because every record of the batch has this error
 		b.told = name
 		if v := b.setting(r.Topic, name); v != "" {
 			b.told += ", which is " + v
@@ -118,7 +119,8 @@ func (b *batchSizes) misdated(r *kgo.Record, at time.Time, err error) error {
 	return fmt.Errorf("a record for partition %d has the timestamp %s; raise the topic's %s: %w", r.Partition, at.UTC().Format("2006-01-02T15:04:05.000Z"), b.told, err)
 }
 
-// refused names the record that is too large, or makes the batches of the next attempt smaller if it is the batch.
+// refused handles a rejection for size. If a single record is too large, the error names it. If only the batch is too large, the
+// next attempt uses smaller batches.
 func (b *batchSizes) refused(r *kgo.Record, err error) error {
 	if !errors.Is(err, kerr.MessageTooLarge) && !errors.Is(err, kerr.RecordListTooLarge) {
 		return err
@@ -144,7 +146,7 @@ func (b *batchSizes) refused(r *kgo.Record, err error) error {
 	return fmt.Errorf("batches of %d bytes are more than the topic takes; the next attempt makes smaller ones: %w", bound, err)
 }
 
-// leastBatch is what franz-go takes as a bound.
+// leastBatch is the smallest batch size limit that franz-go accepts.
 const leastBatch = 512
 
 // most is the largest size of a record.
@@ -158,5 +160,5 @@ func recordBytes(r *kgo.Record) int {
 	return n
 }
 
-// close ends the connections of who asks.
+// close closes the client that asks for topic settings.
 func (b *batchSizes) close() { b.asked.Close() }

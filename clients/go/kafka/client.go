@@ -13,41 +13,42 @@ import (
 )
 
 const (
-	// firstLimit bounds a question, so that a broker that is gone is noticed soon. The limit doubles with
-	// each answer that does not come, up to what the user lets a request take.
+	// firstLimit is the initial timeout of a request, so that a lost broker is noticed soon. The timeout doubles after each
+	// unanswered request, up to the request timeout that the user has configured.
 	firstLimit = 2 * time.Second
-	// commitTimeout bounds a commit for display.
+	// commitTimeout limits a commit of offsets for display.
 	commitTimeout = 30 * time.Second
 	retryEvery    = 250 * time.Millisecond
 	logEvery      = 10 * time.Second
-	// missingFor is how long a topic may be unknown before it counts as missing:
-	// a new topic takes a moment to be known by every broker, and longer where they are busy.
+	// missingFor is how long a topic may be unknown before it counts as missing. A new topic takes a moment to reach every broker,
+	// and longer if the brokers are busy.
 	missingFor = 5 * time.Second
-	// loginRefusedFor is how long a login may be refused before that is final: where secrets are rotated, brokers
-	// learn of it one after the other.
+	// loginRefusedFor is how long a login may be rejected before the failure is final. When secrets are rotated, the brokers learn
+	// of the change at different times.
 	loginRefusedFor = 10 * time.Second
-	// batchBytes is how many bytes one poll takes at most, roughly.
+	// batchBytes is the approximate size limit of one poll.
 	batchBytes = 16 << 20
 )
 
-// client asks a cluster questions and waits where nobody answers.
+// client sends requests to a Kafka cluster, and retries them while no broker answers.
 type client struct {
 	source  *Source
 	cluster cluster
 	log     *slog.Logger
-	// saidAt is when a wait was last told, zero: there is none; failedAt when something last failed.
+	// saidAt is when the current wait was last logged, or zero if the client is not waiting. failedAt is when a request last
+	// failed.
 	saidAt, failedAt time.Time
-	// limit is for the next question, longest for any.
+	// limit is the timeout of the next request, and longest is the maximum timeout.
 	limit, longest   time.Duration
 	missing, refused trouble
 	// withoutGroup is source.DiscoverOptions.WithoutGroup.
 	withoutGroup bool
 }
 
-// trouble is something that may pass.
+// trouble tracks a problem that may be temporary.
 type trouble struct{ since time.Time }
 
-// lasts notes it, and reports whether it has been there for so long.
+// lasts records that the problem has occurred, and reports whether it has lasted for the given duration.
 func (t *trouble) lasts(long time.Duration) bool {
 	if t.since.IsZero() {
 		t.since = time.Now()
@@ -55,7 +56,7 @@ func (t *trouble) lasts(long time.Duration) bool {
 	return time.Since(t.since) > long
 }
 
-// newClient makes a client. It connects to nothing yet.
+// newClient creates a client without connecting.
 func (s *Source) newClient(log *slog.Logger) (*client, error) {
 	k, err := s.connect(log)
 	if err != nil {
@@ -71,7 +72,7 @@ func (c *client) close() {
 	}
 }
 
-// ask asks again until there is an answer, or one that will not change.
+// ask repeats a request until it succeeds or fails permanently.
 func ask[T any](ctx context.Context, c *client, what string, question func(context.Context) (T, error)) (answer T, err error) {
 	for waited := false; ; waited = true {
 		bounded, cancel := context.WithTimeout(ctx, c.limit)
@@ -101,7 +102,7 @@ func ask[T any](ctx context.Context, c *client, what string, question func(conte
 	}
 }
 
-// waiting says so once, and then every 10 s.
+// waiting logs that the client is waiting, immediately and then every 10 s.
 func (c *client) waiting(err error) {
 	c.failedAt = time.Now()
 	if time.Since(c.saidAt) < logEvery {
@@ -112,7 +113,7 @@ func (c *client) waiting(err error) {
 		"bootstrap.servers", c.source.properties["bootstrap.servers"], "error", err)
 }
 
-// answered says that the wait is over, if there was one that was told.
+// answered logs that the wait has ended, if the wait was logged.
 func (c *client) answered() {
 	c.missing, c.refused = trouble{}, trouble{}
 	if c.saidAt.IsZero() {
@@ -122,7 +123,7 @@ func (c *client) answered() {
 	c.saidAt = time.Time{}
 }
 
-// final is nil while asking again may help.
+// final returns the error to report if err is permanent, and nil if a retry may help.
 func (c *client) final(err error) error {
 	switch c.cluster.verdict(err) {
 	case unknown:
@@ -142,7 +143,7 @@ func (c *client) final(err error) error {
 	return nil
 }
 
-// notFoundError is a topic that does not exist.
+// notFoundError reports that a topic does not exist.
 type notFoundError struct{ topic, servers string }
 
 func (e *notFoundError) Error() string {
@@ -159,8 +160,8 @@ func (c *client) notFound(err error) error {
 	return e
 }
 
-// partitions lists the partitions of all topics, without offsets. Of a pattern there may be none
-// yet, but where the source is bounded there never will be.
+// partitions lists the partitions of all the source's topics, without offsets. A pattern may match no topic yet, unless the source
+// is bounded and would never find one.
 func (c *client) partitions(ctx context.Context) (splits []source.Split, err error) {
 	topics, err := c.topics(ctx, c.source.topics...)
 	if err != nil {
@@ -182,15 +183,15 @@ func (c *client) partitions(ctx context.Context) (splits []source.Split, err err
 	return splits, nil
 }
 
-// internalTopics are Kafka's own.
+// internalTopics lists Kafka's own topics.
 var internalTopics = map[string]bool{"__consumer_offsets": true, "__transaction_state": true, "__share_group_state": true, "__cluster_metadata": true}
 
-// topics are those of these names, or without any all.
+// topics returns the named topics, or all topics if no names are given.
 func (c *client) topics(ctx context.Context, names ...string) (map[string]topic, error) {
 	return ask(ctx, c, "read metadata", func(ctx context.Context) (map[string]topic, error) { return c.cluster.topics(ctx, names...) })
 }
 
-// offsets are those of each partition that one of the constants stands for, or a time in ms.
+// offsets returns an offset for each partition. at is one of the offset constants, or a time in ms.
 func (c *client) offsets(ctx context.Context, splits []source.Split, at int64) (map[TopicPartition]place, error) {
 	if len(splits) == 0 {
 		return nil, nil
@@ -200,14 +201,14 @@ func (c *client) offsets(ctx context.Context, splits []source.Split, at int64) (
 	})
 }
 
-// committed reads the group's offsets, where it has some.
+// committed returns the group's committed offsets, for the partitions that have one.
 func (c *client) committed(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error) {
 	if !c.source.hasGroup() || len(splits) == 0 {
 		return map[TopicPartition]int64{}, nil
 	}
 	late := 0
 	return ask(ctx, c, "read committed offsets", func(ctx context.Context) (map[TopicPartition]int64, error) {
-		if late > 1 { // brokers take 5 s to say that they cannot
+		if late > 1 { // brokers take 5 s to report that they cannot answer
 			if err := c.cluster.wake(ctx, namesOf(splits)); err != nil {
 				c.log.Debug("the coordinator of the group may sleep", "error", err)
 			}

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// columnar is the engine of that name: connections of franz-go, and package fetch.
+// columnar is the Columnar engine. It uses franz-go for connections, and package fetch for reading.
 type columnar struct {
 	kafka   *kgo.Client
 	group   string
@@ -28,7 +28,7 @@ type columnar struct {
 	log     *slog.Logger
 }
 
-// newColumnar makes a client. It connects to nothing yet.
+// newColumnar creates the engine's client without connecting.
 func newColumnar(s *Source, log *slog.Logger) (cluster, error) {
 	properties := maps.Clone(s.properties)
 	delete(properties, engineProperty)
@@ -48,7 +48,7 @@ func (k *columnar) close() error {
 	return nil
 }
 
-// topics implements cluster. The brokers are always asked: kadm would take what it was told some seconds ago.
+// topics implements cluster. It always asks the brokers, because kadm would use metadata that is several seconds old.
 func (k *columnar) topics(ctx context.Context, names ...string) (map[string]topic, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {
@@ -123,15 +123,16 @@ func (k *columnar) offsets(ctx context.Context, splits []source.Split, at int64)
 	return found, nil
 }
 
-// neverSent reports whether brokers do not have the request: then the client itself refuses it, and neither a broker nor
-// the network has a part in the error.
+// neverSent reports whether the client itself rejected a request because the brokers do not support it. Neither a broker nor the
+// network has caused such an error.
 func neverSent(err error) bool {
 	var code *kerr.Error
 	var network net.Error
 	return !errors.As(err, &code) && !errors.As(err, &network) && !kgo.IsRetryableBrokerErr(err) && !errors.Is(err, kgo.ErrClientClosed)
 }
 
-// epochEnds implements cluster. Brokers that answer no consumer know nothing: those before Kafka 2.3, and some services.
+// epochEnds implements cluster. It returns no ends if the brokers do not answer this request for consumers, as with Kafka before
+// 2.3 and some hosted services.
 func (k *columnar) epochEnds(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error) {
 	found := map[TopicPartition]int64{}
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
@@ -179,7 +180,7 @@ func byTopic(splits []source.Split) map[string][]int32 {
 	return out
 }
 
-// committed implements cluster. What a transaction is about to commit is waited for.
+// committed implements cluster. It waits for offsets that a transaction is about to commit.
 func (k *columnar) committed(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group, req.RequireStable = k.group, true
@@ -193,7 +194,7 @@ func (k *columnar) committed(ctx context.Context, splits []source.Split) (map[To
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		return map[TopicPartition]int64{}, nil // a group that nobody used has committed nothing
+		return map[TopicPartition]int64{}, nil // an unused group has committed nothing
 	}
 	if err != nil {
 		return nil, err
@@ -212,8 +213,8 @@ func (k *columnar) committed(ctx context.Context, splits []source.Split) (map[To
 	return found, nil
 }
 
-// wake implements cluster. A member that comes and goes is written down. It must not disturb others, whose own
-// writes do the same.
+// wake implements cluster. It joins and leaves the group, which makes the coordinator write. It must not disturb existing members,
+// whose own writes have the same effect.
 func (k *columnar) wake(ctx context.Context, topics []string) error {
 	groups, err := kadm.NewClient(k.kafka).DescribeGroups(ctx, k.group)
 	if err != nil || len(groups[k.group].Members) > 0 {
@@ -273,7 +274,7 @@ func (k *columnar) verdict(err error) verdict {
 // watch implements cluster.
 func (k *columnar) watch() *fetch.Ends { return fetch.NewEnds(k.kafka) }
 
-// columnarInput is package fetch, or what reads in its place, as an input.
+// columnarInput adapts package fetch, or a reader that replaces it, to the input interface.
 type columnarInput struct{ engine.Reader }
 
 // read implements cluster.

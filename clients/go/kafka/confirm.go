@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// confirmEvery is how often topics are looked at of which nothing is read.
+// confirmEvery is how often the ids of topics without new records are checked.
 const confirmEvery = 3 * time.Second
 
-// confirmed is how far an input has read the topics of its splits. librdkafka reads on at the same offset in a topic that
-// was created again. So the ids are looked at after each read, and before anybody gets the records or their positions:
-// a checkpoint would say of the new topic's offsets that they are of the old one.
+// confirmed records how far an input has read the topics of its splits. If a topic is deleted and created again, librdkafka
+// continues at the same offset. The topic ids are therefore checked after each read, before the records or their positions are
+// passed on. Otherwise a checkpoint would attribute the new topic's offsets to the old topic.
 type confirmed struct {
 	positions []source.Position
 	at        time.Time
@@ -24,7 +24,7 @@ func (c *confirmed) take(in input) {
 	c.positions, c.at = in.positions(c.positions[:0]), time.Now()
 }
 
-// confirm waits for the ids of the topics of which something was read. What is in b is dropped if they are others.
+// confirm fetches the ids of the topics from which records were read. If an id has changed, it drops the records in b.
 func (r *reader) confirm(ctx context.Context, b *source.Batch) error {
 	var read []source.Split
 	for i, p := range r.input.positions(nil) {

@@ -8,12 +8,13 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 )
 
-// connectionProperties are where the names of properties begin that a producer beside a source takes from it.
+// connectionProperties lists the prefixes of the properties that a dead-letter producer inherits from its source.
 var connectionProperties = []string{
 	"bootstrap.servers", "client.", "security.", "sasl.", "ssl.", "https.", "enable.ssl.", "enable.sasl.", "socket.", "broker.", engineProperty,
 }
 
-// letterBytes is above what topics usually take: a letter is larger than its record, and the topic's own bound counts.
+// letterBytes is higher than the usual limit of a topic. A dead letter is larger than its record, and only the topic's own limit
+// should apply.
 const letterBytes = "10000000"
 
 // DeadLetterSink returns a sink for a topic on the cluster that the source reads. holdfast.DeadLetterTopic uses it.

@@ -30,14 +30,14 @@ const (
 	Librdkafka Engine = "librdkafka"
 )
 
-// engineProperty chooses the engine of a source or a sink, EnvEngine that of all which do not.
+// engineProperty chooses the engine of one source or sink. EnvEngine sets the default.
 const (
 	engineProperty = "engine"
 	// EnvEngine is the environment variable for the engine of sources and sinks that name none.
 	EnvEngine = "HOLDFAST_KAFKA_ENGINE"
 )
 
-// engineOf returns the one that was asked for; "": none was.
+// engineOf returns the requested engine, or "" if none was requested.
 func engineOf(properties Properties) (Engine, error) {
 	name, from := properties[engineProperty], engineProperty
 	if name == "" {
@@ -50,10 +50,9 @@ func engineOf(properties Properties) (Engine, error) {
 	return "", fmt.Errorf("%s is %q and must be %s or %s", from, name, Columnar, Librdkafka)
 }
 
-// choose makes something with the engine of the properties: if none was asked for, with the columnar
-// one where it understands all of them, else with librdkafka. Where the program does not have librdkafka, the columnar
-// one takes its place. ignored are the properties that only librdkafka has. An engine that does not exist is an
-// error of the kind permanent.
+// choose creates an object with the engine that the properties request. If they request none, it uses the columnar engine if that
+// supports all the properties, and otherwise librdkafka. If the program does not link librdkafka, the columnar engine replaces it.
+// ignored lists the properties that only librdkafka supports. An unknown engine is a permanent error.
 func choose[T any](properties Properties, ignored []string, permanent error, log *slog.Logger, columnar, librdkafka func() (T, error)) (made T, err error) {
 	e, err := engineOf(properties)
 	if err != nil {
@@ -75,10 +74,10 @@ func choose[T any](properties Properties, ignored []string, permanent error, log
 	return made, err
 }
 
-// warned has what warnOnce has said.
+// warned holds the messages that warnOnce has logged.
 var warned sync.Map
 
-// warnOnce says something once in a process: a source connects again and again.
+// warnOnce logs a warning once per process, because a source reconnects many times.
 func warnOnce(log *slog.Logger, text string) {
 	if !log.Enabled(context.Background(), slog.LevelWarn) {
 		return
@@ -88,17 +87,17 @@ func warnOnce(log *slog.Logger, text string) {
 	}
 }
 
-// connect makes the connection of the source's engine. It waits for nobody yet.
+// connect creates the client of the source's engine. It does not wait for a broker.
 func (s *Source) connect(log *slog.Logger) (cluster, error) {
 	return choose(s.properties, kafkaconf.IgnoredByConsumer(s.properties), source.ErrPermanent, log,
 		func() (cluster, error) { return newColumnar(s, log) },
 		func() (cluster, error) { return newReadByLibrdkafka(s, log) })
 }
 
-// readByLibrdkafka is a cluster whose records librdkafka reads. All questions are asked by the columnar engine.
+// readByLibrdkafka is a cluster whose records librdkafka reads. The columnar engine sends all other requests.
 type readByLibrdkafka struct {
 	cluster
-	reader engine.Reader // nil: read has given it away
+	reader engine.Reader // nil once read has handed it over
 }
 
 func newReadByLibrdkafka(s *Source, log *slog.Logger) (cluster, error) {
@@ -130,7 +129,7 @@ func (k *readByLibrdkafka) close() error {
 	return k.cluster.close()
 }
 
-// openLibrdkafka writes with librdkafka.
+// openLibrdkafka opens a writer that uses librdkafka.
 func (s *Sink) openLibrdkafka(options sink.OpenOptions) (sink.Writer, error) {
 	client, err := clientOptions(s.properties, s.token, options.Logger)
 	var w sink.Writer
@@ -146,7 +145,7 @@ func (s *Sink) openLibrdkafka(options sink.OpenOptions) (sink.Writer, error) {
 	return w, nil
 }
 
-// checkLibrdkafka asks librdkafka, which knows best what it accepts.
+// checkLibrdkafka has librdkafka validate the sink's properties.
 func (s *Sink) checkLibrdkafka() error {
 	w, err := s.openLibrdkafka(sink.OpenOptions{Logger: slog.New(slog.DiscardHandler), Notify: func() {}})
 	if err != nil {
@@ -155,8 +154,8 @@ func (s *Sink) checkLibrdkafka() error {
 	return w.Close()
 }
 
-// clientOptions are for a client of librdkafka. It gets its tokens as the other engine does, and not the properties that say
-// where they are.
+// clientOptions returns the options for a librdkafka client. The client gets its tokens in the same way as the columnar engine, so
+// the properties that locate the tokens are removed.
 func clientOptions(properties Properties, own TokenFunc, log *slog.Logger) (engine.ClientOptions, error) {
 	o := engine.ClientOptions{Properties: maps.Clone(properties), Log: func(text string, args ...any) { log.Debug(redact(text, properties), args...) }}
 	for _, name := range ownProperties {
@@ -174,47 +173,47 @@ func clientOptions(properties Properties, own TokenFunc, log *slog.Logger) (engi
 	return o, nil
 }
 
-// cluster is a Kafka cluster, as an engine reaches it. Each method asks once; see verdict for
-// its errors. One goroutine uses it, but for what input says.
+// cluster is a Kafka cluster as an engine accesses it. Each method sends its request once, and verdict classifies the errors. Only
+// one goroutine may use it, except where a method says otherwise.
 type cluster interface {
-	// topics are those of these names, or without any all that can be seen. One with an error
-	// is not among all; of named ones it is a *topicError.
+	// topics returns the named topics, or all visible topics if no names are given. A topic with an error is omitted from the list
+	// of all topics, and causes a *topicError if it was named.
 	topics(ctx context.Context, names ...string) (map[string]topic, error)
-	// offsets are those of each partition that the constants stand for, or the first ones of a time
-	// in ms or a later one; a partition that has none is left out.
+	// offsets returns an offset for each partition. at is one of the offset constants, or a time in ms, which selects the first
+	// record at or after that time. A partition without such an offset is omitted.
 	offsets(ctx context.Context, splits []source.Split, at int64) (map[TopicPartition]place, error)
-	// epochEnds are where the logs of the splits' leader epochs end, as far as the leaders know.
+	// epochEnds returns the offset at which each split's leader epoch ends, if the partition's leader knows it.
 	epochEnds(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error)
-	// committed are the group's offsets, where it has some.
+	// committed returns the group's committed offsets, for the partitions that have one.
 	committed(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error)
-	// wake makes the coordinator of a group without members write. After it became the coordinator it may
-	// else wait for ever before it reads the group's offsets: stateserver/connector/kafka/DESIGN.md tells why.
+	// wake makes the coordinator of an empty group write a record. Without a write, a broker that has just become the coordinator
+	// may wait forever before it serves the group's offsets. stateserver/connector/kafka/DESIGN.md explains why.
 	wake(ctx context.Context, topics []string) error
 	// commit commits offsets for the group. Any goroutine may call it.
 	commit(splits []source.Split, positions []source.Position) error
-	// read begins to read nothing.
+	// read returns an input that has no splits assigned yet.
 	read(ctx context.Context) (input, error)
-	// watch is for the ends of splits. Any goroutine may use it.
+	// watch returns the tracker of the splits' end offsets. It is safe for concurrent use.
 	watch() *fetch.Ends
-	// verdict says what an error of the others means.
+	// verdict classifies an error from the other methods.
 	verdict(err error) verdict
 	close() error
 }
 
-// What offsets finds besides those of a time.
+// The special values that offsets accepts instead of a time.
 const (
-	stableOffset   = -100 // the end of what may be read
+	stableOffset   = -100 // the end of the readable records
 	latestOffset   = -1   // the high watermark
 	earliestOffset = -2
 )
 
-// topic is one as the metadata has it.
+// topic describes a topic as the cluster's metadata does.
 type topic struct {
 	partitions int
 	origin     source.Origin
 }
 
-// topicError is why a topic is not known.
+// topicError says why the metadata of a topic is unavailable.
 type topicError struct {
 	topic string
 	err   error
@@ -225,29 +224,27 @@ func (e *topicError) Unwrap() error { return e.err }
 
 // input reads splits.
 type input interface {
-	// assign reads more splits from their start offsets. They come behind those that are
-	// there.
+	// assign starts reading more splits at their start offsets. They are appended to the existing splits.
 	assign(splits []source.Split) error
-	// poll is that of source.Reader, but for its errors, which are for verdict, and io.EOF,
-	// which is a matter of done.
+	// poll is like source.Reader.Poll, except that its errors must be classified with verdict, and that done replaces io.EOF.
 	poll(ctx context.Context, b *source.Batch, max int) error
-	// done: every split is at its stop.
+	// done reports whether every split has reached its stop offset.
 	done() bool
 	positions(dst []source.Position) []source.Position
-	// highWatermarks is called by any goroutine.
+	// highWatermarks appends the end offset of each split to dst. Any goroutine may call it.
 	highWatermarks(dst []int64) []int64
 	close()
 }
 
-// verdict is what an error of an engine means.
+// verdict is the classification of an engine's error.
 type verdict int
 
 const (
 	again      verdict = iota // asking again may help
-	unknown                   // the topic or the partition is not known there
+	unknown                   // the cluster does not know the topic or the partition
 	outOfRange                // an offset is not there
-	refused                   // who asks is not known there, or not yet
-	permanent                 // it is the configuration, and will not change
+	refused                   // the cluster rejects the credentials, perhaps temporarily
+	permanent                 // the configuration is wrong, so retrying cannot help
 	fatal                     // the connection cannot be used any more
-	foreign                   // it is no error of the engine
+	foreign                   // the error does not come from the engine
 )

@@ -7,35 +7,35 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// partitionLog is a partition as it is now.
+// partitionLog describes the current state of a partition.
 type partitionLog struct {
 	origin source.Origin
-	// there: the topic has the partition. Without it nothing else is known but origin.
+	// there is set if the topic has the partition. Otherwise, origin is the only valid field.
 	there bool
 	first place
-	// end is the high watermark: a position after an open transaction is a valid one.
+	// end is the high watermark, because a position after an open transaction is valid.
 	end place
-	// epochEnd is where the log of the epoch before a position ends, -1 if that is not known.
+	// epochEnd is the offset at which the leader epoch before a position ends, or -1 if that is unknown.
 	epochEnd int64
 }
 
-// place is an offset with the leader epoch that it is of, -1 if unknown.
+// place is an offset with its leader epoch, which is -1 if unknown.
 type place struct {
 	offset int64
 	epoch  int32
 }
 
-// gap is a split whose log is not as its position has it, and where reading can continue.
+// gap describes a split whose position does not match its log, and says where reading can continue.
 type gap struct {
 	split int
 	kind  source.Gap
 	first int64
 }
 
-// noGap is of a position that is there.
+// noGap means that the position exists in the log.
 const noGap source.Gap = "none"
 
-// gap compares a position with the log: DESIGN.md has the table.
+// gap compares a position with the log. DESIGN.md has a table of the cases.
 func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	was, at := sp.Origin, sp.StartOffset
 	ids := was.TopicID != source.Origin{}.TopicID && l.origin.TopicID != source.Origin{}.TopicID
@@ -57,14 +57,14 @@ func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	case at > l.end.offset && same:
 		return source.GapTruncated, l.end.offset
 	case at > l.end.offset:
-		return "", l.first.offset // which of the two nothing tells
+		return "", l.first.offset // there is no way to tell which kind of gap this is
 	case at < l.first.offset:
 		return source.GapRetention, l.first.offset
 	}
 	return noGap, 0
 }
 
-// known returns what an offset of the log is of. What is not known now stays as it was.
+// known returns the origin of the log's offsets. Fields that are currently unknown keep their values from was.
 func (l *partitionLog) known(was source.Origin) source.Origin {
 	now := l.origin
 	if now.TopicID == (source.Origin{}).TopicID {
@@ -76,12 +76,12 @@ func (l *partitionLog) known(was source.Origin) source.Origin {
 	return now
 }
 
-// logs looks at the partitions of splits. Each question is asked once of each leader, whatever their number.
+// logs fetches the state of the splits' partitions. It sends each request once to each leader, however many splits there are.
 func (c *client) logs(ctx context.Context, splits []source.Split) (map[TopicPartition]*partitionLog, error) {
 	if len(splits) == 0 {
 		return nil, nil
 	}
-	// As a whole, or what changes meanwhile would be asked for in vain.
+	// Retry all requests together, because a single request could keep failing on metadata that has changed meanwhile.
 	return ask(ctx, c, "read metadata and offsets", func(ctx context.Context) (map[TopicPartition]*partitionLog, error) {
 		return c.look(ctx, splits)
 	})
@@ -143,7 +143,8 @@ func namesOf(splits []source.Split) (names []string) {
 	return slices.Compact(names)
 }
 
-// gapsOf are those of resolved splits. Of one that is at its stop nothing is read any more, whatever is still there.
+// gapsOf returns the gaps of the resolved splits. It skips splits that have reached their stop offset, because nothing more is read
+// from them.
 func gapsOf(splits []source.Split, logs map[TopicPartition]*partitionLog) (gaps []gap) {
 	for i, sp := range splits {
 		if !sp.Resolved || atStop(sp, sp.StartOffset) {
@@ -156,7 +157,7 @@ func gapsOf(splits []source.Split, logs map[TopicPartition]*partitionLog) (gaps 
 	return gaps
 }
 
-// gapError names the first one.
+// gapError returns an error that names the first gap.
 func gapError(splits []source.Split, gaps []gap) error {
 	g := gaps[0]
 	sp := splits[g.split]
@@ -165,7 +166,7 @@ func gapError(splits []source.Split, gaps []gap) error {
 	}
 }
 
-// stopsAt reports whether the program names the offset itself at which a split ends. That one is waited for.
+// stopsAt reports whether the program explicitly names the offset at which a split ends. The source waits for such an offset.
 func (s *Source) stopsAt(sp source.Split) bool {
 	if s.stopping == nil {
 		return false
@@ -174,10 +175,10 @@ func (s *Source) stopsAt(sp source.Split) bool {
 	return named
 }
 
-// mostNamed is of how many partitions the log tells that records are passed over.
+// mostNamed is the maximum number of partitions for which skipped records are logged.
 const mostNamed = 20
 
-// pass begins splits that have a gap where reading can continue: a person has accepted that.
+// pass moves each split with a gap to the offset at which reading can continue. A user has accepted the gaps.
 func (c *client) pass(splits []source.Split, gaps []gap, logs map[TopicPartition]*partitionLog) {
 	for i, g := range gaps {
 		sp := &splits[g.split]
@@ -194,7 +195,7 @@ func (c *client) pass(splits []source.Split, gaps []gap, logs map[TopicPartition
 		case !l.there:
 			sp.StartOffset = sp.StopOffset // it will never get there
 		case !c.source.stopsAt(*sp):
-			sp.StopOffset = min(sp.StopOffset, l.end.offset) // as where the job began: the end of what is there
+			sp.StopOffset = min(sp.StopOffset, l.end.offset) // stop at the current end, as when the job began
 		}
 	}
 }

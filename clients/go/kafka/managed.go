@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// prepare creates the topic where that is the job's affair, and looks whether it can be between two parts of a job.
+// prepare creates the topic if the job manages it, and checks that it is suitable as a topic between two parts of a job.
 func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOptions) error {
 	log := options.Logger
 	c, err := s.newClient(log)
@@ -34,7 +34,7 @@ func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOption
 		if err := s.create(ctx, c, admin); err != nil {
 			return err
 		}
-		// Also one that an earlier call created: its answer may have been lost with its stream.
+		// Also report a topic that an earlier call created, because that call's answer may have been lost with its stream.
 		if id := s.created.Load(); id != nil && options.Created != nil {
 			options.Created(s.topic.name, *id)
 		}
@@ -50,7 +50,7 @@ func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOption
 	return s.checkConfig(ctx, admin, log)
 }
 
-// admin connects to ask for more than a reader does.
+// admin returns a client for administrative requests.
 func (s *topicSource) admin(log *slog.Logger) (*kadm.Client, error) {
 	k, err := newColumnar(s.Source, log)
 	if err != nil {
@@ -59,7 +59,7 @@ func (s *topicSource) admin(log *slog.Logger) (*kadm.Client, error) {
 	return kadm.NewClient(k.(*columnar).kafka), nil
 }
 
-// create creates the topic unless it is there.
+// create creates the topic unless it exists.
 func (s *topicSource) create(ctx context.Context, c *client, admin *kadm.Client) error {
 	partitions := s.topic.partitions
 	if partitions <= 0 {
@@ -90,7 +90,8 @@ func (s *topicSource) create(ctx context.Context, c *client, admin *kadm.Client)
 	return err
 }
 
-// checkConfig refuses a topic that loses records silently. A program that may not look at the configuration is not told.
+// checkConfig rejects a topic whose configuration loses records silently. The check is skipped if the program is not permitted to
+// read the configuration.
 func (s *topicSource) checkConfig(ctx context.Context, admin *kadm.Client, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, firstLimit)
 	defer cancel()
@@ -112,7 +113,7 @@ func (s *topicSource) checkConfig(ctx context.Context, admin *kadm.Client, log *
 	return nil
 }
 
-// readRecords finds out what was read long enough ago.
+// readRecords tracks which records were read long enough ago to be deleted.
 type readRecords struct {
 	keepFor time.Duration
 	mu      sync.Mutex
@@ -127,7 +128,8 @@ type notedPositions struct {
 // noteSteps is how many positions are remembered.
 const noteSteps = 16
 
-// note takes the positions of a completed checkpoint. It returns those before which everything may go; nil: nothing more.
+// note records the positions of a completed checkpoint. It returns the positions before which records may be deleted, or nil if
+// there is nothing new to delete.
 func (r *readRecords) note(now time.Time, positions []source.Position) (before []source.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,8 +153,8 @@ func (r *topicReader) warnNotCreated() {
 		"If the name is right, limit the topic's size with retention.ms, and delete the topic when the job is gone", r.source.topic.name))
 }
 
-// delete deletes the records before some positions, if these are of the topic that the job created. What cannot be deleted now is
-// the next time.
+// delete deletes the records before the given positions, if those belong to the topic that the job created. If the deletion fails,
+// the next call covers it.
 func (r *topicReader) delete(splits []source.Split, before []source.Position, created [][]byte) {
 	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
 	defer cancel()
@@ -161,7 +163,7 @@ func (r *topicReader) delete(splits []source.Split, before []source.Position, cr
 		return
 	}
 	defer admin.Close()
-	// Kafka deletes records by the name of their topic, which may have passed to another one since they were read.
+	// Kafka deletes records by topic name, and that name may belong to a different topic by now.
 	topics, err := admin.ListTopics(ctx, r.source.topic.name)
 	id := [16]byte(topics[r.source.topic.name].ID)
 	if err != nil || !isCreated(created, id) {

@@ -21,7 +21,7 @@ type TopicPartition struct {
 // values are Kafka's.
 type OffsetResetStrategy string
 
-// The strategies of CommittedOffsets.
+// The strategies for CommittedOffsets.
 const (
 	ResetEarliest OffsetResetStrategy = "earliest"
 	ResetLatest   OffsetResetStrategy = "latest"
@@ -37,7 +37,7 @@ type OffsetsInitializer struct {
 	reset     OffsetResetStrategy
 }
 
-// mode has the names of Flink's scan.startup.mode.
+// mode is a way to choose offsets. Its values are those of Flink's scan.startup.mode.
 type mode string
 
 const (
@@ -73,7 +73,7 @@ func Offsets(offsets map[TopicPartition]int64) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeSpecific, offsets: maps.Clone(offsets)}
 }
 
-// check finds what can never work. As says what the offsets are for.
+// check returns an error if the initializer can never work. as names the purpose of the offsets in the message.
 func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	switch {
 	case o.mode == modeCommitted && !hasGroup:
@@ -93,8 +93,7 @@ func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	return nil
 }
 
-// show adds the properties that tell two jobs apart, with the names of Flink's
-// connector.
+// show adds the properties that describe the initializer in a job's specification, under the names that Flink's connector uses.
 func (o OffsetsInitializer) show(into map[string]string, prefix string) {
 	into[prefix+".mode"] = string(o.mode)
 	switch o.mode {

@@ -47,7 +47,7 @@ func (o *OffsetsInitializer) forNodes() *simplev1.Offsets {
 	return m
 }
 
-// checkOnNodes finds what no node can do for the program. The properties are for the nodes to judge.
+// checkOnNodes rejects options that a node cannot provide for the program. The nodes validate the properties themselves.
 func (s *Source) checkOnNodes() error {
 	if s.token != nil {
 		return fmt.Errorf("%w: nodes cannot call the function of WithOAuthBearerToken; set sasl.oauthbearer.token.endpoint.url, or leave OnNodes out", source.ErrPermanent)

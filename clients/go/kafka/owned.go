@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// owned are the properties of librdkafka's consumer that the source sets itself, and
-// why. A program may say what they are anyway.
+// owned lists the properties of librdkafka's consumer that the source sets itself, each with its value and the reason. A program
+// may set them, but only to those values.
 var owned = map[string]struct{ value, why string }{
 	"enable.auto.commit":            {"false", "positions belong to checkpoints"},
 	"auto.commit.enable":            {"false", "positions belong to checkpoints"},
@@ -23,7 +23,7 @@ var owned = map[string]struct{ value, why string }{
 	"allow.auto.create.topics":      {"false", "a source makes no topics"},
 }
 
-// checkProperties refuses what would not have the effect that it promises.
+// checkProperties rejects properties that would not have their documented effect.
 func (s *Source) checkProperties() error {
 	for _, name := range slices.Sorted(maps.Keys(s.properties)) {
 		v := s.properties[name]

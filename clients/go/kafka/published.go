@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// publishedSpec is that of a sink whose output the hosts publish: they have its
-// properties from the specification. Which of them there are, the node knows that takes
-// the job.
+// publishedSpec returns the specification of a sink whose output the nodes publish. The nodes get the producer's properties from
+// it, and the node that accepts the job validates them.
 func (s *Sink) publishedSpec() (sink.Spec, error) {
 	var secrets []string
 	for _, name := range slices.Sorted(maps.Keys(s.properties)) {
@@ -43,12 +42,12 @@ func (s *Sink) publishedSpec() (sink.Spec, error) {
 	return sink.Spec{Connector: "kafka", Topics: s.topics, Guarantee: s.guarantee, Properties: maps.Clone(s.properties)}, nil
 }
 
-// isReference reports whether a value has its secret from where the host runs.
+// isReference reports whether a value refers to a secret on the node.
 func isReference(value string) bool {
 	return strings.Contains(value, "${env:") || strings.Contains(value, "${file:")
 }
 
-// twice returns the first that is there twice.
+// twice returns the first name that occurs twice.
 func twice(names []string) (string, bool) {
 	seen := map[string]bool{}
 	for _, name := range names {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// closeWithin is how long Close waits for a commit under way.
+// closeWithin is how long Close waits for a commit in flight.
 const closeWithin = 2 * time.Second
 
 // reader reads some partitions.
@@ -21,16 +21,16 @@ type reader struct {
 	client *client
 	input  input
 	recent *fetch.Ends
-	// mu guards splits, to which the goroutine of Poll adds.
+	// mu guards splits, which the polling goroutine appends to.
 	mu         sync.Mutex
 	splits     []source.Split
 	comparedAt time.Time
-	confirmed  *confirmed // nil: the input itself never reads another topic of the same name
+	confirmed  *confirmed // nil if the input itself never reads another topic with the same name
 	commits    chan commit
 	committed  chan struct{}
 }
 
-// commit is what a decided checkpoint has read.
+// commit holds the positions of a completed checkpoint.
 type commit struct {
 	splits    []source.Split
 	positions []source.Position
@@ -90,7 +90,7 @@ func (r *reader) AddSplits(ctx context.Context, splits []source.Split) error {
 // HighWatermarks implements source.HighWatermarker.
 func (r *reader) HighWatermarks(dst []int64) []int64 { return r.input.highWatermarks(dst) }
 
-// RecentEnds implements source.EndWatcher. What was fetched may be newer than what was asked for.
+// RecentEnds implements source.EndWatcher. A fetch may have returned a newer end than the last request for end offsets.
 func (r *reader) RecentEnds(dst []int64, since time.Time) []int64 {
 	n, fetched := len(dst), r.HighWatermarks(nil)
 	dst = r.recent.Recent(dst, since)
@@ -133,14 +133,14 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, max int) error {
 	if err != nil {
 		return r.failed(ctx, err)
 	}
-	// A partition that cannot be read says so every second.
+	// A partition that cannot be read reports an error every second.
 	if c := r.client; !c.saidAt.IsZero() && time.Since(c.failedAt) > logEvery {
 		c.answered()
 	}
 	return nil
 }
 
-// failed is nil for what the engine heals by itself.
+// failed classifies an error of the input. It returns nil if the engine recovers from the error by itself.
 func (r *reader) failed(ctx context.Context, err error) error {
 	var cut *fetch.TruncatedError
 	var of *fetch.PartitionError
@@ -150,7 +150,7 @@ func (r *reader) failed(ctx context.Context, err error) error {
 	switch r.client.cluster.verdict(err) {
 	case outOfRange:
 		return r.compare(ctx, err)
-	case unknown: // a broker is behind, the partition is yet to come, or it is another topic
+	case unknown: // a broker has stale metadata, the partition does not exist yet, or the topic was recreated
 		if time.Since(r.comparedAt) < compareEvery {
 			return nil
 		}
@@ -166,10 +166,11 @@ func (r *reader) failed(ctx context.Context, err error) error {
 	return nil
 }
 
-// compareEvery is how often a reader looks for what it waits for: a partition that the topic does not have yet.
+// compareEvery is how often a reader checks for a partition that it expects, but that the topic does not have yet.
 const compareEvery = 5 * time.Second
 
-// compare looks whether the partitions are still those that are read. If they are, the cause is the error.
+// compare checks whether the partitions are still the ones that the reader started with, and returns an error if they are not. If
+// they are, it returns cause.
 func (r *reader) compare(ctx context.Context, cause error) error {
 	now := slices.Clone(r.splits)
 	for i, p := range r.Positions(nil) {
@@ -189,7 +190,7 @@ func (r *reader) compare(ctx context.Context, cause error) error {
 	return fmt.Errorf("read %s: %w", r.client.source.name(), cause)
 }
 
-// gone says what to do about a topic that is not there any more.
+// gone returns the error, with advice, for a topic that has disappeared.
 func (r *reader) gone(err error) error {
 	var gone *notFoundError
 	if !errors.As(err, &gone) {
@@ -199,8 +200,7 @@ func (r *reader) gone(err error) error {
 		source.ErrSourceNotFound, gone.topic, r.client.source.properties["bootstrap.servers"])
 }
 
-// CommitForDisplay implements source.Reader. Only the newest commit that waits
-// is carried out.
+// CommitForDisplay implements source.Reader. If several commits are waiting, only the newest is sent.
 func (r *reader) CommitForDisplay(positions []source.Position) {
 	if r.commits == nil {
 		return
@@ -212,11 +212,10 @@ func (r *reader) CommitForDisplay(positions []source.Position) {
 	r.commits <- commit{r.assigned()[:len(positions)], slices.Clone(positions)}
 }
 
-// commitAll commits in a goroutine of its own, because a commit waits for the
-// broker.
+// commitAll sends the commits. It runs in its own goroutine, because a commit waits for the broker.
 func (r *reader) commitAll() {
 	defer close(r.committed)
-	failed := false // told once, or an outage would fill the log
+	failed := false // log only once, or an outage would fill the log
 	for c := range r.commits {
 		err := r.client.cluster.commit(c.splits, c.positions)
 		if err != nil && !failed {
@@ -237,7 +236,7 @@ func (r *reader) Close() error {
 	case <-r.committed:
 		r.end()
 	case <-time.After(closeWithin):
-		// The connection must not be freed under a commit.
+		// The connection must not be closed during a commit.
 		go func() {
 			<-r.committed
 			r.end()

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// prepare resolves the splits that have no start offset and compares the others with what is there: where
-// the starting offsets have no say, a gap is an error, unless a person has accepted it. Of a split that
-// is at its stop nothing is read any more.
+// prepare resolves the splits that have no start offset, and checks the others against the partitions' logs. For those others, a
+// gap is an error unless a user has accepted it. Splits that have reached their stop offset are not checked, because nothing more
+// is read from them.
 func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap bool, resolve func(context.Context, []source.Split, map[TopicPartition]*partitionLog) error) error {
 	reads := func(sp source.Split) bool { return !sp.Resolved || !atStop(sp, sp.StartOffset) }
 	logs, err := c.logs(ctx, where(splits, reads))
@@ -40,14 +40,14 @@ func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap b
 	return nil
 }
 
-// where returns the splits for which something holds.
+// where returns the splits for which holds returns true.
 func where(splits []source.Split, holds func(source.Split) bool) []source.Split {
 	return slices.DeleteFunc(slices.Clone(splits), func(sp source.Split) bool { return !holds(sp) })
 }
 
 func atStop(sp source.Split, offset int64) bool { return sp.Bounded && offset >= sp.StopOffset }
 
-// start gives each split the offset at which the source is to begin.
+// start sets the start offset of each split, as the source's configuration says.
 func (c *client) start(ctx context.Context, splits []source.Split, logs map[TopicPartition]*partitionLog) error {
 	if len(splits) == 0 {
 		return nil
@@ -59,7 +59,7 @@ func (c *client) start(ctx context.Context, splits []source.Split, logs map[Topi
 	return c.startAt(ctx, o, splits, logs)
 }
 
-// startAt gives each split the offset that an initializer means.
+// startAt sets the start offset of each split to the offset that an initializer selects.
 func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []source.Split, logs map[TopicPartition]*partitionLog) error {
 	at, err := c.asked(ctx, splits, o)
 	if err != nil {
@@ -95,7 +95,8 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 	return c.startAtEnd(ctx, atEnd, logs, o.mode == modeCommitted)
 }
 
-// startAtEnd begins splits after the last record that may be read. report: a person may not expect that.
+// startAtEnd starts splits after their last readable record. If report is set, it logs the skipped records, because the user may
+// not expect that.
 func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs map[TopicPartition]*partitionLog, report bool) error {
 	var there []source.Split
 	for _, sp := range splits {
@@ -119,7 +120,7 @@ func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs ma
 	return nil
 }
 
-// startAtFirst gives each split the first offset that it has.
+// startAtFirst starts each split at its first available offset.
 func (c *client) startAtFirst(_ context.Context, splits []source.Split, logs map[TopicPartition]*partitionLog) error {
 	for i := range splits {
 		sp := &splits[i]
@@ -129,7 +130,7 @@ func (c *client) startAtFirst(_ context.Context, splits []source.Split, logs map
 	return nil
 }
 
-// reportSkipped tells a person who produced first why nothing comes out.
+// reportSkipped explains the lack of output to a user who produced records before starting the job.
 func (c *client) reportSkipped(records map[string]int64) {
 	for _, topic := range slices.Sorted(maps.Keys(records)) {
 		if n := records[topic]; n > 0 {
@@ -138,8 +139,8 @@ func (c *client) reportSkipped(records map[string]int64) {
 	}
 }
 
-// startNew gives the splits that are not known the first offset that they have: what was
-// written before they were found is read, too.
+// startNew starts the splits that are not in known at their first available offset, so that records written before their discovery
+// are read too.
 func (c *client) startNew(ctx context.Context, splits, known []source.Split) error {
 	have := map[TopicPartition]bool{}
 	for _, sp := range known {
@@ -161,14 +162,14 @@ func (c *client) startNew(ctx context.Context, splits, known []source.Split) err
 	return nil
 }
 
-// stop gives each split of a bounded source the offset at which it ends.
+// stop sets the stop offset of each split of a bounded source.
 func (c *client) stop(ctx context.Context, splits []source.Split) error {
 	o := c.source.stopping
 	if o == nil {
 		return nil
 	}
 	var err error
-	at := o.offsets // by themselves: what a group has committed says nothing of the end
+	at := o.offsets // only the listed offsets, because a group's commits say nothing about the end
 	if o.mode != modeSpecific {
 		if at, err = c.asked(ctx, splits, *o); err != nil {
 			return err
@@ -193,7 +194,7 @@ func (c *client) stop(ctx context.Context, splits []source.Split) error {
 	return nil
 }
 
-// asked returns the offsets that do not follow from the bounds of a partition.
+// asked fetches the offsets that cannot be derived from the bounds of a partition.
 func (c *client) asked(ctx context.Context, splits []source.Split, o OffsetsInitializer) (map[TopicPartition]int64, error) {
 	switch o.mode {
 	case modeCommitted:

@@ -15,12 +15,12 @@ import (
 
 // Sink writes records to topics.
 type Sink struct {
-	topics     []string // the first is where records go that name none
+	topics     []string // the first is the default for records that name no topic
 	properties Properties
 	guarantee  sink.DeliveryGuarantee
 	sizes      *learnedSizes
-	weak       *sync.Once // that acks is not what the program says is logged
-	token      TokenFunc  // nil: the properties say where tokens are
+	weak       *sync.Once // logs once that the program's acks setting is overridden
+	token      TokenFunc  // nil if the properties say where tokens come from
 }
 
 // NewSink returns a sink that writes to topic, unless a record names another topic. The default guarantee is sink.None, as in
@@ -52,10 +52,10 @@ func (s *Sink) WithTopics(topics ...string) *Sink {
 	return &c
 }
 
-// topic returns where records go that name none.
+// topic returns the default topic, for records that name none.
 func (s *Sink) topic() string { return s.topics[0] }
 
-// shownOfSink are the properties that tell two jobs apart and are no secrets.
+// shownOfSink lists the properties that distinguish two jobs and contain no secrets.
 var shownOfSink = []string{"bootstrap.servers", "compression.type", "partitioner"}
 
 // Spec implements sink.Sink.
@@ -103,11 +103,11 @@ func (s *Sink) Open(_ context.Context, options sink.OpenOptions) (sink.Writer, e
 		func() (sink.Writer, error) { return s.openLibrdkafka(options) })
 }
 
-// acksProperties are the names of one property.
+// acksProperties lists the aliases of the property acks.
 var acksProperties = []string{"acks", "request.required.acks"}
 
-// asTold returns the sink as it writes for a job: by the partitioner that the job's specification has, and to every replica where
-// a record that is confirmed is never to be lost.
+// asTold returns the sink with the settings that a job imposes. It uses the partitioner in the job's specification, and waits for
+// all replicas if confirmed records must never be lost.
 func (s *Sink) asTold(specified map[string]string) *Sink {
 	c := *s
 	c.properties = maps.Clone(s.properties)
@@ -118,7 +118,8 @@ func (s *Sink) asTold(specified map[string]string) *Sink {
 	return &c
 }
 
-// weakAcks are properties by which records of a completed checkpoint could be lost with the broker that confirmed them.
+// weakAcks returns the properties under which records of a completed checkpoint could be lost if the broker that confirmed them
+// fails.
 func (s *Sink) weakAcks() (names []string) {
 	for _, name := range acksProperties {
 		if s.guarantee == sink.AtLeastOnce && s.properties[name] == "1" {
@@ -128,7 +129,7 @@ func (s *Sink) weakAcks() (names []string) {
 	return names
 }
 
-// checkProducer says what is wrong with the properties of the engine that will write.
+// checkProducer validates the properties for the engine that will write.
 func (s *Sink) checkProducer() error {
 	s = s.asTold(nil)
 	type nothing struct{}
@@ -144,12 +145,12 @@ func (s *Sink) checkProducer() error {
 	return err
 }
 
-// notWritten returns the error of a record that will never be in a topic; "": that of the sink.
+// notWritten returns the error for a record that can never be written to a topic. An empty topic means the sink's default topic.
 func (s *Sink) notWritten(topic string, err error) error {
 	return fmt.Errorf("a record for topic %q on %s was not written: %w", cmp.Or(topic, s.topic()), s.properties["bootstrap.servers"], withoutSecrets(err, s.properties))
 }
 
-// noAnswer says that brokers are waited for.
+// noAnswer logs that the sink is waiting for the brokers.
 func (s *Sink) noAnswer(log *slog.Logger, err error) {
 	log.Warn("Kafka does not answer the producer", "topic", s.topic(), "bootstrap.servers", s.properties["bootstrap.servers"],
 		"error", redact(err.Error(), s.properties))

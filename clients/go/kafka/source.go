@@ -26,14 +26,13 @@ type Properties map[string]string
 // Source reads topics.
 type Source struct {
 	topics []string
-	// pattern is nil where topics are named.
+	// pattern is nil if the topics are listed by name.
 	pattern    *regexp.Regexp
 	wrong      error // of the pattern
 	properties Properties
-	// starting is nil where the group's offsets and auto.offset.reset say it, stopping
-	// where the source is unbounded.
+	// starting is nil if the group's offsets and auto.offset.reset determine the start. stopping is nil if the source is unbounded.
 	starting, stopping *OffsetsInitializer
-	token              TokenFunc // nil: the properties say where tokens are
+	token              TokenFunc // nil if the properties say where tokens come from
 	onNodes            bool
 	// format has the properties with which the nodes decode records.
 	format map[string]string
@@ -41,21 +40,22 @@ type Source struct {
 	resets, table bool
 }
 
-// shownOfSource are the properties that tell two jobs apart and are no secrets.
+// shownOfSource lists the properties that distinguish two jobs and contain no secrets.
 var shownOfSource = []string{"bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level"}
 
-// Properties that are not librdkafka's. Those of discovery and commits are Flink's.
+// ownProperties lists the properties that librdkafka does not know. The names of the discovery and commit properties come from
+// Flink.
 var ownProperties = []string{discoveryProperty, commitProperty, engineProperty, apiTimeoutProperty}
 
 const (
 	discoveryProperty = "partition.discovery.interval.ms"
 	commitProperty    = "commit.offsets.on.checkpoint"
-	// apiTimeoutProperty is that of Java's consumer.
+	// apiTimeoutProperty is the name that Kafka's Java consumer uses.
 	apiTimeoutProperty = "default.api.timeout.ms"
 )
 
-// longestQuestion returns how long a broker may take to answer a question: what the user says, by any client's name
-// for it, else the default of those.
+// longestQuestion returns how long a broker may take to answer a request. It uses the timeout that the user has set, under the name
+// of any Kafka client, or else the default.
 func (s *Source) longestQuestion() time.Duration {
 	for _, name := range []string{apiTimeoutProperty, "socket.timeout.ms", "request.timeout.ms"} {
 		if ms, err := strconv.Atoi(s.properties[name]); err == nil && ms > 0 {
@@ -65,7 +65,7 @@ func (s *Source) longestQuestion() time.Duration {
 	return time.Minute
 }
 
-// defaultDiscovery is how often partitions that were added are looked for.
+// defaultDiscovery is how often the source looks for new partitions by default.
 const defaultDiscovery = 30 * time.Second
 
 // NewSource returns a source that reads a topic. It starts at the group's committed offsets or, if there are none, where
@@ -105,7 +105,7 @@ func (s *Source) patternText() string {
 	return strings.TrimSuffix(strings.TrimPrefix(s.pattern.String(), "^(?:"), ")$")
 }
 
-// name says what is read, for people.
+// name describes the source's topics for messages.
 func (s *Source) name() string {
 	if s.pattern != nil {
 		return "topics like " + s.patternText()
@@ -113,8 +113,8 @@ func (s *Source) name() string {
 	return strings.Join(s.topics, ",")
 }
 
-// discovery returns how often partitions that were added are looked for; 0: never. What is
-// bounded has the partitions that it began with.
+// discovery returns how often the source looks for new partitions, or 0 for never. A bounded source keeps the partitions that it
+// began with.
 func (s *Source) discovery() (time.Duration, error) {
 	v, ok := s.properties[discoveryProperty]
 	every := defaultDiscovery
@@ -148,7 +148,7 @@ func (s *Source) WithBounded(o OffsetsInitializer) *Source {
 	return &c
 }
 
-// startingOffsets returns the ones that were asked for, or those of any consumer of Kafka.
+// startingOffsets returns the requested starting offsets, or else those at which any Kafka consumer would start.
 func (s *Source) startingOffsets() (OffsetsInitializer, error) {
 	if s.starting != nil {
 		return *s.starting, nil
@@ -168,7 +168,7 @@ func (s *Source) AsTable() source.Source {
 	return &c
 }
 
-// checkOffsets finds starting and stopping offsets that can never work.
+// checkOffsets rejects starting and stopping offsets that can never work.
 func (s *Source) checkOffsets() error {
 	if _, err := s.reset(); err != nil {
 		return err
@@ -186,7 +186,7 @@ func (s *Source) checkOffsets() error {
 		return fmt.Errorf("%w: a source that is bounded by the earliest offsets reads nothing", source.ErrPermanent)
 	case o.mode == modeCommitted:
 		stop := *o
-		stop.reset = ResetNone // nothing is reset: a partition without one ends the job
+		stop.reset = ResetNone // nothing is reset, so a partition without an offset ends the job
 		return stop.check("the offsets to stop at", s.hasGroup())
 	}
 	return o.check("the offsets to stop at", s.hasGroup())
@@ -215,7 +215,7 @@ func (s *Source) Spec() (source.Spec, error) {
 	if s.onNodes {
 		return spec, s.checkOnNodes()
 	}
-	// The engine knows best what it accepts.
+	// Let the engine validate the properties.
 	c, err := s.newClient(slog.New(slog.DiscardHandler))
 	if err != nil {
 		return source.Spec{}, err
@@ -224,8 +224,8 @@ func (s *Source) Spec() (source.Spec, error) {
 	return spec, nil
 }
 
-// spec has of the properties only those that are shown: the others may be secrets,
-// and it goes into the replicated log.
+// spec returns the source's specification. It includes only the properties in shownOfSource, because the specification goes into
+// the replicated log and the others may contain secrets.
 func (s *Source) spec() source.Spec {
 	p := s.properties.only(shownOfSource)
 	if s.format != nil {
@@ -237,12 +237,12 @@ func (s *Source) spec() source.Spec {
 	if s.stopping != nil {
 		reset := p["auto.offset.reset"]
 		s.stopping.show(p, "scan.bounded")
-		p["auto.offset.reset"] = reset // it says nothing of the end
+		p["auto.offset.reset"] = reset // it applies only to the start
 	}
 	return source.Spec{Connector: "kafka", Topics: s.topics, TopicPattern: s.patternText(), Properties: p}
 }
 
-// only returns the properties of these names.
+// only returns the properties with the given names.
 func (p Properties) only(names []string) map[string]string {
 	out := map[string]string{}
 	for _, name := range names {
@@ -253,7 +253,7 @@ func (p Properties) only(names []string) map[string]string {
 	return out
 }
 
-// reset returns what auto.offset.reset says.
+// reset returns the strategy that auto.offset.reset selects.
 func (s *Source) reset() (OffsetResetStrategy, error) {
 	switch v := s.properties["auto.offset.reset"]; v {
 	case "latest", "largest", "end":
@@ -267,7 +267,7 @@ func (s *Source) reset() (OffsetResetStrategy, error) {
 	}
 }
 
-// hasGroup reports whether there are committed offsets to look at.
+// hasGroup reports whether the source has a consumer group, and so may have committed offsets.
 func (s *Source) hasGroup() bool { return s.properties["group.id"] != "" }
 
 // DiscoverSplits implements source.Source.
@@ -347,7 +347,7 @@ func (s *Source) Open(ctx context.Context, options source.OpenOptions) (source.R
 	return r, nil
 }
 
-// withoutSecrets keeps the values of secret properties out of what is logged.
+// withoutSecrets removes the values of secret properties from an error, so that it can be logged.
 func withoutSecrets(err error, properties Properties) error {
 	text := redact(err.Error(), properties)
 	if text == err.Error() {

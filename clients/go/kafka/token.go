@@ -33,7 +33,7 @@ func (s *Sink) WithOAuthBearerToken(token TokenFunc) *Sink {
 	return &c
 }
 
-// option gives the tokens to a client.
+// option configures a connection to get its tokens from this function.
 func (f TokenFunc) option(c *kafkaconf.Connection) {
 	if f == nil {
 		return

@@ -18,10 +18,10 @@ import (
 type Topic struct {
 	name       string
 	properties Properties
-	// published are over properties where the nodes write.
+	// published holds properties that override the topic's other properties when the nodes write.
 	published Properties
 	managed   bool
-	// partitions and retention count for a managed topic.
+	// partitions and retention apply to a managed topic.
 	partitions int
 	retention  time.Duration
 }
@@ -61,7 +61,7 @@ func (t *Topic) WithRetention(d time.Duration) *Topic {
 	return &c
 }
 
-// compression is the property of a producer that may stand among those of the consumer.
+// compression is a producer property that may appear among the topic's consumer properties.
 const compression = "compression.type"
 
 // Name returns the name of the topic.
@@ -137,15 +137,15 @@ func (s *topicSource) Open(ctx context.Context, options source.OpenOptions) (sou
 	return t, nil
 }
 
-// topicReader ends where the topic does, once that is known.
+// topicReader reads a topic between two parts of a job, and stops at its end once the writing part has finished.
 type topicReader struct {
 	*reader
 	source *topicSource
 	log    *slog.Logger
 	ends   map[TopicPartition]int64
-	// read is nil where the topic is not the job's to look after.
+	// read is nil if the job does not manage the topic.
 	read *readRecords
-	// created are the ids of the topics that the job created, once told is set.
+	// created holds the ids of the topics that the job created. It is valid once told is set.
 	created [][]byte
 	told    bool
 }
@@ -177,7 +177,7 @@ func (r *topicReader) Poll(ctx context.Context, b *source.Batch, max int) error 
 // SetCreatedTopics implements source.TopicKeeper.
 func (r *topicReader) SetCreatedTopics(ids [][]byte) { r.created, r.told = ids, true }
 
-// CommitForDisplay implements source.Reader. What a completed checkpoint has read is not needed for long.
+// CommitForDisplay implements source.Reader. It also schedules the deletion of records that a completed checkpoint has covered.
 func (r *topicReader) CommitForDisplay(positions []source.Position) {
 	r.reader.CommitForDisplay(positions)
 	if r.read == nil {

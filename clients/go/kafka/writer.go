@@ -20,8 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// What may wait for its answer before a writer is full, where the properties do not say: enough
-// for some round trips.
+// The default limits on unconfirmed output, at which a writer is full. They are enough for several round trips.
 const (
 	usualQueueRecords = 100_000
 	usualQueueBytes   = 32 << 20
@@ -40,11 +39,11 @@ type writer struct {
 
 	waiting sync.Mutex
 	waits   kafkaconf.Queue
-	// oldest and newest are the ends of what waits, in the order in which it was written.
+	// oldest and newest are the ends of the list of unconfirmed batches, in the order in which they were written.
 	oldest, newest *pending
 }
 
-// pending is a batch whose records have no answer yet. It is used again.
+// pending is a batch whose records have not all been confirmed. It is reused.
 type pending struct {
 	w          *writer
 	raw        sink.Batch
@@ -58,7 +57,7 @@ type pending struct {
 	before, after *pending // that wait, too
 }
 
-// newProducer makes a producer of franz-go. It connects to nothing yet.
+// newProducer creates a franz-go producer without connecting.
 func newProducer(s *Sink, more ...kgo.Opt) (*kgo.Client, kafkaconf.Produce, error) {
 	properties := maps.Clone(s.properties)
 	delete(properties, engineProperty)
@@ -135,7 +134,7 @@ func (w *writer) record(r *sink.Record) kgo.Record {
 	return out
 }
 
-// answered is called for each record, one after the other.
+// answered is the callback for each record. The calls are sequential.
 func (p *pending) answered(r *kgo.Record, err error) {
 	w := p.w
 	if err != nil {
@@ -149,7 +148,7 @@ func (p *pending) answered(r *kgo.Record, err error) {
 		return
 	}
 	if p.failed.Load() {
-		return // its generation is never safe, and a request may still refer to it
+		return // the batch's generation never becomes safe, and a request may still refer to the batch
 	}
 	room, generation := w.settle(p), p.generation
 	w.free.Put(p)
@@ -159,8 +158,8 @@ func (p *pending) answered(r *kgo.Record, err error) {
 	}
 }
 
-// farthest returns the time farthest from now among the records of a batch that go where r goes. Brokers refuse all that came
-// together, and franz-go does not say which one they mean.
+// farthest returns the timestamp that is farthest from now among the batch's records with the same destination as r. Brokers reject
+// all records that were sent together, and franz-go does not say which one was at fault.
 func (p *pending) farthest(r *kgo.Record) time.Time {
 	worst, now := r.Timestamp, time.Now()
 	var one sink.Record
@@ -177,7 +176,7 @@ func (p *pending) farthest(r *kgo.Record) time.Time {
 	return worst
 }
 
-// wait puts a batch behind those that wait.
+// wait appends a batch to the list of unconfirmed batches.
 func (w *writer) wait(p *pending) {
 	w.waiting.Lock()
 	defer w.waiting.Unlock()
@@ -192,7 +191,7 @@ func (w *writer) wait(p *pending) {
 	w.newest = p
 }
 
-// settle takes a batch from those that wait. room: the writer was full, and is no more.
+// settle removes a batch from the list of unconfirmed batches. room is true if that has made a full writer accept records again.
 func (w *writer) settle(p *pending) (room bool) {
 	w.waiting.Lock()
 	defer w.waiting.Unlock()
@@ -244,8 +243,7 @@ func (w *writer) Full() bool {
 	return w.full()
 }
 
-// Close implements sink.Writer. What is not written is dropped: an attempt that ends
-// well has waited for it.
+// Close implements sink.Writer. It drops unwritten records. An attempt that ends normally has already waited for them.
 func (w *writer) Close() error {
 	if !w.End() {
 		return engine.ErrClosed
@@ -256,7 +254,7 @@ func (w *writer) Close() error {
 	return nil
 }
 
-// connects tells of brokers that cannot be reached, at most every 10 s.
+// connects logs brokers that cannot be reached, at most every 10 s.
 type connects struct {
 	sink *Sink
 	log  *slog.Logger
@@ -266,7 +264,7 @@ type connects struct {
 	mu   sync.Mutex
 	err  error // of the last connection
 	said time.Time
-	// refused is a login that has been refused since.
+	// refused tracks how long the login has been rejected.
 	refused trouble
 }
 

@@ -49,7 +49,7 @@ func Open(ctx context.Context, path string, options ...holdfast.Option) (*Savepo
 	return s, nil
 }
 
-// urlOf makes of a path, which means the same on each node, the URL that nodes know it by.
+// urlOf converts a path, which must be valid on every node, into the URL that the nodes use.
 func urlOf(path string) string {
 	if strings.HasPrefix(path, "/") {
 		return "file://" + path
@@ -57,7 +57,7 @@ func urlOf(path string) string {
 	return path
 }
 
-// refused makes a holdfast.StatusError of what a node answered.
+// refused converts a node's error into a holdfast.StatusError.
 func refused(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
@@ -145,7 +145,7 @@ type MapEntry[K, MK holdfast.Key, V any] struct {
 	Key    K
 	MapKey MK
 	Value  V
-	// Updated and Partition are as in Entry.
+	// Updated and Partition have the same meaning as in [Entry].
 	Updated   time.Time
 	Partition uint32
 }
@@ -212,7 +212,7 @@ func ReadOperatorList[T any](ctx context.Context, s *Savepoint, operator string,
 	}
 }
 
-// checkKeys refuses to read keys as what they are not, where the savepoint tells their type.
+// checkKeys returns an error if the savepoint records a key type other than K.
 func checkKeys[K holdfast.Key](s *Savepoint, operator string) error {
 	for _, o := range s.description.GetOperators() {
 		for _, in := range o.GetOperator().GetInputs() {
@@ -224,7 +224,7 @@ func checkKeys[K holdfast.Key](s *Savepoint, operator string) error {
 	return nil
 }
 
-// modeOf returns how a list is dealt out, which its descriptor in a program does not say.
+// modeOf returns how an operator list is redistributed on a restore. A program's descriptor does not contain that information.
 func (s *Savepoint) modeOf(operator, name string) holdfastv1.OperatorStateMode {
 	for _, o := range s.description.GetOperators() {
 		for _, d := range o.GetOperator().GetOperatorStates() {
@@ -236,7 +236,7 @@ func (s *Savepoint) modeOf(operator, name string) holdfastv1.OperatorStateMode {
 	return holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE
 }
 
-// each reads a keyed state, until take returns false or an error. failed gets what went wrong.
+// each reads the entries of a keyed state until take returns false or an error. It passes any error to failed.
 func each(ctx context.Context, s *Savepoint, operator string, d *holdfastv1.StateDescriptor, take func(*holdfastv1.StateEntry) (bool, error), failed func(error)) {
 	request := &holdfastv1.ReadSnapshotRequest{Path: s.path, OperatorUid: operator, StateName: d.GetName(), InParts: true, Declared: d}
 	s.read(ctx, request, take, func(err error) { failed(fmt.Errorf("state %q of operator %q: %w", d.GetName(), operator, err)) })
@@ -244,7 +244,7 @@ func each(ctx context.Context, s *Savepoint, operator string, d *holdfastv1.Stat
 
 func (s *Savepoint) read(ctx context.Context, request *holdfastv1.ReadSnapshotRequest, take func(*holdfastv1.StateEntry) (bool, error), failed func(error)) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the call where not everything is read
+	defer cancel() // ends the call if the caller stops early
 	stream, err := s.client.ReadSnapshot(ctx, request)
 	for err == nil {
 		var m *holdfastv1.ReadSnapshotResponse
@@ -266,7 +266,7 @@ func (s *Savepoint) read(ctx context.Context, request *holdfastv1.ReadSnapshotRe
 	}
 }
 
-// keys writes and reads the keys of a stream.
+// keys encodes and decodes the keys of a stream.
 type keys[K any] struct {
 	encode func(dst []byte, key K) []byte
 	decode func(b []byte) (K, error)

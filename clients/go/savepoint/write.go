@@ -20,7 +20,7 @@ import (
 // Draft is a savepoint that is being written. The savepoint exists only after [Draft.Commit]. A Draft is not safe for concurrent
 // use.
 type Draft struct {
-	conn   *grpc.ClientConn // nil: it is the Savepoint's
+	conn   *grpc.ClientConn // nil if the connection belongs to a Savepoint
 	cancel context.CancelFunc
 	stream grpc.ClientStreamingClient[holdfastv1.WriteSnapshotRequest, holdfastv1.WriteSnapshotResponse]
 	flush  []func() error
@@ -171,7 +171,7 @@ func (w *Writer[K, T]) PutEntry(e Entry[K, T]) error {
 	return w.add(w.keys.encode(nil, e.Key), stamped(w.state.Descriptor, e.Updated, value), e.Partition, isList)
 }
 
-// stamped puts the time before a value, where the state has a TTL.
+// stamped prefixes a value with its time if the state has a TTL.
 func stamped(d *holdfastv1.StateDescriptor, at time.Time, value []byte) []byte {
 	if d.GetTtl() == nil {
 		return value
@@ -254,10 +254,10 @@ func writeList[T any](to *Draft, operator string, d holdfast.OperatorListStateDe
 	return nil
 }
 
-// batchBytes is about what a message has.
+// batchBytes is the approximate size of one message.
 const batchBytes = 128 << 10
 
-// batch is entries of one state that wait to be sent.
+// batch holds the entries of one state that are waiting to be sent.
 type batch struct {
 	to             *Draft
 	operator, name string
@@ -270,7 +270,7 @@ func (b *batch) begin(to *Draft, operator, name string) {
 	to.flush = append(to.flush, b.send)
 }
 
-// add takes an entry. join: it may be put together with the one before, of the same key.
+// add adds an entry. If join is set, the entry may be merged with the previous entry of the same key.
 func (b *batch) add(key, value []byte, partition uint32, join bool) error {
 	b.size += len(key) + len(value)
 	if n := len(b.entries); join && n > 0 && bytes.Equal(b.entries[n-1].Key, key) && b.entries[n-1].KeyGroup == partition {

@@ -55,12 +55,12 @@ func (b Batch) Append(r *Record) Batch {
 }
 
 const (
-	// noTime stands for no timestamp, noPartition for where the key says.
+	// noTime encodes a record without a timestamp, and noPartition a record whose key determines its partition.
 	noTime      = math.MinInt64
 	noPartition = -1
 )
 
-// appendBytes writes a length, one too high so that 0 is left for null, and the bytes.
+// appendBytes appends the length of v plus one, or 0 for null, followed by the bytes.
 func appendBytes(b, v []byte, null bool) []byte {
 	if null {
 		return append(b, 0)

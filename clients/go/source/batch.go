@@ -7,8 +7,7 @@ import "slices"
 type Batch struct {
 	data []byte
 	rows []Row
-	// headed are the rows whose headers follow their values in data, in Kafka's encoding. They stay as
-	// they are until somebody asks for them.
+	// headed lists the rows whose headers follow their values in data, in Kafka's encoding. Headers are decoded only on demand.
 	headed []rowSpan
 	// unreadable has the errors of the rows that AppendUnreadable has added.
 	unreadable map[int]error
@@ -62,7 +61,7 @@ func (b *Batch) Append(e Entry) {
 	b.rows = append(b.rows, r)
 }
 
-// head notes that the headers of n rows from one on follow their values.
+// head notes that the n rows starting at index from have headers after their values.
 func (b *Batch) head(from, n int) {
 	if last := len(b.headed) - 1; last >= 0 && b.headed[last].to == from {
 		b.headed[last].to += n
@@ -156,7 +155,7 @@ func (b *Batch) cell(from, to int32) []byte {
 	case Null:
 		return nil
 	case to:
-		return []byte{} // of a batch without any byte, too
+		return []byte{} // non-nil even if the batch has no data
 	}
 	return b.data[from:to:to]
 }
@@ -196,5 +195,5 @@ type Record struct {
 	Key   []byte
 	Value []byte
 
-	batch *Batch // has the headers; nil: there are none
+	batch *Batch // the batch that holds the headers, or nil if there are none
 }

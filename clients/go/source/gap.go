@@ -7,9 +7,9 @@ type Gap string
 
 // The kinds of gaps. A source that cannot tell them apart uses "".
 const (
-	GapRetention    Gap = "retention"     // they were deleted before they were read
+	GapRetention    Gap = "retention"     // the records were deleted before they were read
 	GapTruncated    Gap = "truncated"     // the log lost records that were read
-	GapRecreated    Gap = "recreated"     // it is another topic of the same name
+	GapRecreated    Gap = "recreated"     // the topic was deleted and created again
 	GapOtherCluster Gap = "other_cluster" // it is another cluster
 )
 

@@ -8,7 +8,7 @@ import (
 // Header is a name and a value that a producer has attached to a record.
 type Header struct {
 	Key string
-	// Value is nil where it is null.
+	// Value is nil if the header's value is null.
 	Value []byte
 }
 
@@ -66,14 +66,14 @@ func (r *Record) headers() headerDecoder {
 	return d
 }
 
-// headerDecoder reads Kafka's encoding: their number, and for each one key and value behind their lengths.
+// headerDecoder reads headers in Kafka's encoding: a count, followed by a length-prefixed key and value for each header.
 type headerDecoder struct {
 	data       []byte
 	left       int64
 	key, value []byte
 }
 
-// next is false behind the last one. Nothing else than headers comes here, but what is damaged ends them, too.
+// next advances to the next header. It returns false after the last header, and also if the data is damaged.
 func (d *headerDecoder) next() bool {
 	if d.left <= 0 {
 		return false

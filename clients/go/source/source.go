@@ -89,7 +89,8 @@ type Source interface {
 	//
 	// # Errors
 	//
-	// *OffsetOutOfRangeError, ErrSourceNotFound, or any other.
+	// It returns an *OffsetOutOfRangeError if a start offset does not exist, and ErrSourceNotFound if the source does not. It may
+	// return other errors too.
 	Open(ctx context.Context, options OpenOptions) (Reader, error)
 }
 
@@ -100,7 +101,7 @@ type Mover interface {
 	//
 	// # Errors
 	//
-	// The same as DiscoverSplits, and ErrPermanent if an offset does not exist.
+	// It returns the same errors as DiscoverSplits, and ErrPermanent if an offset does not exist.
 	FindOffsets(ctx context.Context, to Destination) ([]Split, error)
 }
 
@@ -198,7 +199,7 @@ type SplitAdder interface {
 	//
 	// # Errors
 	//
-	// The same as Source.Open.
+	// It returns the same errors as Source.Open.
 	AddSplits(ctx context.Context, splits []Split) error
 }
 

@@ -5,7 +5,7 @@ import "errors"
 // Stateful is a [Source] that needs more than an offset to continue, such as a cursor or the names of finished files. Its readers
 // must implement [StatefulReader], and its job takes checkpoints.
 //
-// A checkpoint never falls between the records of one Poll. The offsets of records only name them for people, and
+// A checkpoint never falls between the records of one Poll. The offsets of records only identify them in messages, and
 // [Reader.Positions] only shows progress.
 //
 // Most programs should implement holdfast.CursorSource instead, which is built on this interface.
@@ -30,9 +30,9 @@ type Lister interface {
 	Listing() Listing
 }
 
-// Listing says how far a [Lister] has come.
+// Listing describes the progress of a [Lister].
 type Listing struct {
-	// Read is set if the reader has returned all its records of the listing.
+	// Read is set if the reader has returned all of its records from this listing.
 	Read bool
 	// Vacant is set if the source has input, but none of it belongs to this reader.
 	Vacant bool

@@ -1,6 +1,5 @@
-// CheckpointExample counts the records of a topic in a keyed state and prints
-// each with its number: the example that Flink's users know, to be killed and
-// started again.
+// CheckpointExample counts the records of a topic in keyed state, and prints each record with its number. It is the example that
+// Flink users know. Kill it and start it again to see the count survive.
 package main
 
 import (
@@ -109,9 +108,9 @@ func (m *StatefulMapper) FlatMap(record string, out holdfast.Collector[string]) 
 	return m.state.Update(currentState)
 }
 
-// producer has what the sink shares with the source: where the brokers are, and how
-// they are talked to. Not where the hosts write: what they use is in the job's
-// specification, by the names of Kafka, and without secrets.
+// producer returns the sink's properties. The sink shares the brokers' addresses with the source. It also shares the security
+// settings, unless it is exactly-once: the nodes then write, using properties from the job's specification, which must not contain
+// secrets.
 func (f *flags) producer() kafka.Properties {
 	properties := kafka.Properties{"bootstrap.servers": cmp.Or(f.outputServers, f.bootstrapServers)}
 	for name, value := range f.consumerConfig {
@@ -124,7 +123,7 @@ func (f *flags) producer() kafka.Properties {
 	return properties
 }
 
-// keyed is keyBy((any) -> 1) by default.
+// keyed keys the stream. By default all records have the same key, like keyBy((any) -> 1) in Flink.
 func (f *flags) keyed(env *holdfast.StreamExecutionEnvironment, records *holdfast.DataStream[string]) holdfast.Stream[string] {
 	record := func(v string) string { return v }
 	switch {
@@ -136,7 +135,7 @@ func (f *flags) keyed(env *holdfast.StreamExecutionEnvironment, records *holdfas
 	return holdfast.KeyBy(records, record)
 }
 
-// flags are what to play with.
+// flags holds the example's command-line options.
 type flags struct {
 	checkpointEnable   bool
 	checkpointInterval time.Duration

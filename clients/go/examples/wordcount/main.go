@@ -26,10 +26,10 @@ func main() {
 	}
 }
 
-// Word is what goes from the subtasks that read to those that count.
+// Word is the value that the reading subtasks send to the counting subtasks.
 type Word struct {
 	Text string
-	// Times is how often a line has it.
+	// Times is how often the word occurs in one line.
 	Times int64
 }
 
@@ -54,7 +54,7 @@ func split(line string, out holdfast.Collector[Word]) error {
 // Counter counts each word.
 type Counter struct{ count *holdfast.ValueState[int64] }
 
-// Open declares the state. It belongs to the word in hand.
+// Open declares the state, which holds a separate count for each word.
 func (c *Counter) Open(ctx holdfast.RuntimeContext) (err error) {
 	c.count, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[int64]{Name: "count"})
 	return err

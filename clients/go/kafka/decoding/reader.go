@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// decodedBytes ends a batch early, because rows can be far larger than their messages. Where memory is short, leastDecodedBytes may.
+	// decodedBytes is the size of decoded rows at which a batch ends early, because rows can be far larger than their messages. If
+	// memory is short, a batch may end at leastDecodedBytes.
 	decodedBytes, leastDecodedBytes = 4 << 20, 64 << 10
-	// copies is about how many copies a node has of a batch.
+	// copies is the approximate number of copies that a node makes of a batch.
 	copies = 3
 )
 
@@ -37,7 +38,7 @@ type reader struct {
 	memory *budget.Buffer
 	large  bool
 
-	// The last poll of Kafka, how many of its records are decoded, and the positions after those.
+	// These fields hold the last poll of Kafka, the number of its records that are decoded, and the positions after those records.
 	polled    source.Batch
 	polledErr error
 	done      int
@@ -59,7 +60,7 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return all
 }
 
-// Poll implements source.Reader, but waits for as long as the registry is away. Checkpoints do not depend on its return.
+// Poll implements source.Reader, but waits for as long as the registry is unreachable. Checkpoints do not depend on its return.
 func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 	if r.done == r.polled.Len() {
 		r.shrink()
@@ -74,7 +75,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, most int) error {
 		}
 		err := r.decodeNext(ctx, b)
 		if err != nil && b.Len() > start {
-			return nil // the next call meets the error again
+			return nil // the next call hits the same error
 		}
 		if messageformat.RegistryIsAway(err) {
 			err = messageformat.AwaitRegistry(ctx, r.log, func() error { return r.decodeNext(ctx, b) })

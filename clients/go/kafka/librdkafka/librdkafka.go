@@ -1,10 +1,10 @@
-// Package librdkafka is the engine of that name for the Kafka source and sink. A program that imports it can
-// choose it, with the property engine=librdkafka or HOLDFAST_KAFKA_ENGINE:
+// Package librdkafka provides the librdkafka engine for the Kafka source and sink. A program that imports it can select it with the
+// property engine=librdkafka or with HOLDFAST_KAFKA_ENGINE:
 //
 //	import _ "github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka"
 //
-// It is confluent-kafka-go, which needs cgo, and reads and writes records. Questions about topics and offsets
-// are asked by package kafka, with franz-go.
+// The engine uses confluent-kafka-go, which needs cgo, to read and write records. Package kafka still requests topic metadata and
+// offsets through franz-go.
 package librdkafka
 
 import (
@@ -55,7 +55,7 @@ func (librdkafka) Writer(o engine.WriterOptions) (sink.Writer, error) {
 	return w, nil
 }
 
-// forwardLogs keeps what librdkafka says out of standard error.
+// forwardLogs sends librdkafka's log lines to the job's logger instead of standard error.
 func forwardLogs(logs <-chan kafka.LogEvent, done <-chan struct{}, log func(text string, args ...any)) {
 	for {
 		select {
@@ -75,20 +75,20 @@ func configOf(properties map[string]string) kafka.ConfigMap {
 	return config
 }
 
-// consumerConfig returns what a consumer is given. Its own idea of where to start or what to commit must never take
-// effect. There is no consumer without a group; nobody is a member of this one.
+// consumerConfig returns the configuration of a consumer. The consumer must never choose start offsets or commit by itself.
+// librdkafka requires a group id, but the consumer never joins that group.
 func consumerConfig(properties map[string]string) kafka.ConfigMap {
 	config := configOf(properties)
 	maps.Copy(config, kafka.ConfigMap{
 		"group.id": "holdfast", "enable.auto.commit": false, "enable.auto.offset.store": false, "auto.offset.reset": "error", "enable.partition.eof": true,
 	})
 	if config["fetch.queue.backoff.ms"] == nil {
-		config["fetch.queue.backoff.ms"] = "10" // librdkafka's own second lets it fetch only one full queue a second, about 100,000 records
+		config["fetch.queue.backoff.ms"] = "10" // the default of one second allows only one full queue, about 100,000 records, per second
 	}
 	return config
 }
 
-// producerConfig returns what a producer is given.
+// producerConfig returns the configuration of a producer.
 func producerConfig(properties map[string]string) kafka.ConfigMap {
 	config := configOf(properties)
 	config["go.delivery.report.fields"] = "none"
@@ -99,7 +99,7 @@ func producerConfig(properties map[string]string) kafka.ConfigMap {
 	return config
 }
 
-// brokerError returns the error of an event as package kerr has it, if it is one that a broker has sent.
+// brokerError converts the error of an event to its equivalent in package kerr, if a broker has sent it.
 func brokerError(e kafka.Error) error {
 	code := e.Code()
 	switch {

@@ -15,17 +15,17 @@ import (
 // pollWait is how long one poll waits for a first record, in ms.
 const pollWait = 50
 
-// reader reads by events of librdkafka, one a record. It implements engine.Reader.
+// reader implements engine.Reader with librdkafka's events, one for each record.
 type reader struct {
 	consumer *kafka.Consumer
 	options  engine.ClientOptions
 	closed   chan struct{}
 	failed   error // of Add
-	// mu guards splits, to which the goroutine of poll adds.
+	// mu guards splits, which the polling goroutine appends to.
 	mu     sync.Mutex
 	splits []source.Split
 	index  map[partition]int
-	left   int // splits that are not at their stop
+	left   int // number of splits that have not reached their stop offset
 	at     []source.Position
 }
 
@@ -41,7 +41,7 @@ func newReader(c *kafka.Consumer, o engine.ClientOptions) *reader {
 // Close implements engine.Reader.
 func (r *reader) Close() {
 	defer close(r.closed)
-	_ = r.consumer.Close() // nothing is committed or left behind
+	_ = r.consumer.Close() // there is nothing to commit or clean up
 }
 
 // Add implements engine.Reader.
@@ -51,7 +51,7 @@ func (r *reader) Add(splits []source.Split) {
 	}
 }
 
-// take puts splits behind those that are there, and returns what is to be read of them.
+// take appends splits to the existing ones, and returns the partitions to assign to the consumer.
 func (r *reader) take(splits []source.Split) (assign []kafka.TopicPartition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,7 +70,7 @@ func (r *reader) take(splits []source.Split) (assign []kafka.TopicPartition) {
 	return assign
 }
 
-// HighWatermarks implements engine.Reader: librdkafka learns them with what it fetches.
+// HighWatermarks implements engine.Reader. librdkafka learns the end offsets from its fetches.
 func (r *reader) HighWatermarks(dst []int64) []int64 {
 	r.mu.Lock()
 	splits := r.splits
@@ -108,7 +108,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 			return err
 		}
 		if b.Len() > 0 {
-			// What has already been fetched is taken, nothing more waited for.
+			// Take the records that are already fetched, but wait for no more.
 			wait = 0
 		}
 	}
@@ -124,15 +124,15 @@ func (r *reader) handle(b *source.Batch, event kafka.Event) error {
 		}
 		return r.append(b, e)
 	case kafka.PartitionEOF:
-		// The end may lie beyond the last record: markers of transactions, aborted
-		// records, and what compaction removed take offsets. Nobody says of which leader epoch they are.
+		// The end may lie beyond the last record, because transaction markers, aborted records and compacted records also use
+		// offsets. Their leader epoch is unknown.
 		if i, ok := r.index[splitOf(kafka.TopicPartition(e))]; ok && int64(e.Offset) > r.at[i].NextOffset {
 			return r.advance(i, source.Position{NextOffset: int64(e.Offset), LeaderEpoch: -1})
 		}
 	case kafka.OAuthBearerTokenRefresh:
 		refresh(r.consumer, r.options)
 	case kafka.Error:
-		if e.Code() != kafka.ErrGroupAuthorizationFailed { // of a group that nobody needs
+		if e.Code() != kafka.ErrGroupAuthorizationFailed { // the group is unused, so its permissions do not matter
 			return brokerError(e)
 		}
 	}
@@ -161,8 +161,8 @@ func (r *reader) append(b *source.Batch, m *kafka.Message) error {
 	return r.advance(i, source.Position{NextOffset: entry.Offset + 1, LeaderEpoch: entry.LeaderEpoch})
 }
 
-// advance moves a position. A split ends where everything before its stop has come, and
-// that may show by what lies behind it: its last offsets may have no record any more.
+// advance moves a split's position. A split ends once all records before its stop offset have arrived. That may become clear only
+// from a later record, because the last offsets before the stop may have no records.
 func (r *reader) advance(i int, to source.Position) error {
 	sp := r.splits[i]
 	switch {
@@ -191,5 +191,5 @@ func errorOf(err error) error {
 	return err
 }
 
-// ended reports whether a split is at its stop.
+// ended reports whether a split has reached its stop offset.
 func ended(sp source.Split, offset int64) bool { return sp.Bounded && offset >= sp.StopOffset }

@@ -12,16 +12,16 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/engine"
 )
 
-// usualLife is how long a token is used that does not say how long it is valid.
+// usualLife is how long a token is used if it does not state when it expires.
 const usualLife = 5 * time.Minute
 
-// bearer is a client that wants tokens.
+// bearer is a client that accepts OAuth tokens.
 type bearer interface {
 	SetOAuthBearerToken(kafka.OAuthBearerToken) error
 	SetOAuthBearerTokenFailure(string) error
 }
 
-// refresh gives a client a new token. After a failure it asks again in ten seconds.
+// refresh gives a client a new token. After a failure, librdkafka asks again in ten seconds.
 func refresh(c bearer, o engine.ClientOptions) {
 	if o.Token == nil {
 		return
@@ -32,11 +32,11 @@ func refresh(c bearer, o engine.ClientOptions) {
 		err = c.SetOAuthBearerToken(kafka.OAuthBearerToken{TokenValue: value, Expiration: until, Principal: subject, Extensions: extensions})
 	}
 	if err != nil {
-		_ = c.SetOAuthBearerTokenFailure(err.Error()) // it comes back as an event
+		_ = c.SetOAuthBearerTokenFailure(err.Error()) // the failure comes back as an event
 	}
 }
 
-// claims returns what a JSON web token says of itself. Nobody has to trust it: the broker looks at the signature.
+// claims returns the subject and the expiry of a JSON web token, without verifying it. The broker checks the signature.
 func claims(token string) (subject string, until time.Time) {
 	var c struct {
 		Subject string  `json:"sub"`
@@ -44,7 +44,7 @@ func claims(token string) (subject string, until time.Time) {
 	}
 	if parts := strings.Split(token, "."); len(parts) > 1 {
 		if raw, err := base64.RawURLEncoding.DecodeString(parts[1]); err == nil {
-			_ = json.Unmarshal(raw, &c) // it may be a token of another kind
+			_ = json.Unmarshal(raw, &c) // the token may not be a JSON web token
 		}
 	}
 	if c.Until == 0 {

@@ -13,16 +13,17 @@ import (
 )
 
 const (
-	// fullBytes is how much may wait to be given to librdkafka before a writer is full.
+	// fullBytes is the amount of output waiting for librdkafka at which a writer is full.
 	fullBytes = 1 << 20
-	// refusedFor is how long a login may be refused: where secrets are rotated, brokers learn of it one after the other.
+	// refusedFor is how long a login may be rejected before the failure is final. When secrets are rotated, the brokers learn of
+	// the change at different times.
 	refusedFor = 10 * time.Second
 	// queueRetry is the pause after librdkafka's own queue was full.
 	queueRetry = 5 * time.Millisecond
 )
 
-// writer writes for one attempt. The attempt's goroutine leaves batches, send gives
-// their records to librdkafka, and reports counts what the broker has confirmed.
+// writer writes the records of one attempt. The attempt's goroutine queues batches, send passes their records to librdkafka, and
+// reports counts the records that the broker has confirmed.
 type writer struct {
 	*engine.Generations // of records
 	producer            *kafka.Producer
@@ -86,7 +87,7 @@ func (w *writer) Full() bool {
 	return w.waits >= fullBytes
 }
 
-// send gives batches to librdkafka, in order, and waits where its queue is full.
+// send passes batches to librdkafka in order, and waits while librdkafka's queue is full.
 func (w *writer) send() {
 	defer close(w.sent)
 	for {
@@ -120,10 +121,10 @@ func (w *writer) send() {
 	}
 }
 
-// produce gives a batch to librdkafka; false: the writer is closed or has failed.
+// produce passes a batch to librdkafka. It returns false if the writer is closed or has failed.
 func (w *writer) produce(j job) bool {
 	var r sink.Record
-	generation := any(j.generation) // once, not for each record
+	generation := any(j.generation) // allocate once, not for each record
 	for rest := j.batch; len(rest) > 0; {
 		var err error
 		if rest, err = rest.Next(&r); err != nil {
@@ -170,10 +171,10 @@ func (w *writer) message(r *sink.Record) *kafka.Message {
 	return m
 }
 
-// reports counts what the broker confirmed, until the producer is closed.
+// reports counts the records that the broker has confirmed, until the producer is closed.
 func (w *writer) reports() {
 	defer close(w.reported)
-	var refused *time.Timer // since a login was refused
+	var refused *time.Timer // started when a login is rejected
 	defer func() { stop(refused) }()
 	for e := range w.producer.Events() {
 		switch e := e.(type) {
@@ -207,7 +208,7 @@ func stop(t *time.Timer) *time.Timer {
 	return nil
 }
 
-// refuse ends the attempt, if records wait for the login.
+// refuse fails the attempt after a rejected login, if any records are waiting.
 func (w *writer) refuse(e kafka.Error) {
 	if w.producer.Len() > 0 {
 		w.Fail(fmt.Errorf("%w: %w", sink.ErrPermanent, w.options.NotWritten("", fmt.Errorf("the brokers refuse the login: %w", brokerError(e)))))
@@ -221,15 +222,14 @@ func topicOf(m *kafka.Message) string {
 	return *m.TopicPartition.Topic
 }
 
-// Close implements sink.Writer. What is not written is dropped: an attempt that ends
-// well has waited for it.
+// Close implements sink.Writer. It drops unwritten records. An attempt that ends normally has already waited for them.
 func (w *writer) Close() error {
 	if !w.End() {
 		return engine.ErrClosed
 	}
 	close(w.done)
 	<-w.sent
-	// Nothing may be sent once the attempt is over.
+	// Nothing may be sent after the attempt has ended.
 	err := w.producer.Purge(kafka.PurgeQueue | kafka.PurgeInFlight | kafka.PurgeNonBlocking)
 	w.producer.Close()
 	<-w.reported

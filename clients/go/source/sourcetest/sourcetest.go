@@ -33,7 +33,7 @@ func Run(t *testing.T, src source.Source, want []string) {
 			taken = append(taken, j.checkpoint())
 		}
 		j.finish()
-		for i, c := range taken { // only now, so that a state that has changed afterwards is noticed
+		for i, c := range taken { // checked last, to detect a state that was modified after it was returned
 			s.start(c, 1+i%4).finish()
 		}
 	}
@@ -57,14 +57,14 @@ type suite struct {
 	want []string
 }
 
-// checkpoint has what a job stores of a source, and the values that were read before it.
+// checkpoint holds the data that a job stores for a source, and the values that were read before the checkpoint.
 type checkpoint struct {
 	splits []source.Split
 	state  [][]byte
 	values []string
 }
 
-// job has a reader for each subtask. Split i belongs to the reader i modulo their number.
+// job has a reader for each subtask. Split i belongs to reader i modulo the number of readers.
 type job struct {
 	suite
 	from            checkpoint

@@ -1,7 +1,6 @@
-// Package engine is what package kafka needs of another client of Kafka than franz-go, which may read
-// the records of a source and write those of a sink. Such a client is in a module of its own, so that programs
-// without it do not download it. A module that is older than this package must still work with it: methods and
-// fields are only added.
+// Package engine defines the interface between package kafka and a Kafka client other than franz-go. Such a client reads the
+// records of a source and writes the records of a sink. It lives in a separate module, so that programs which do not use it need
+// not download it. An older version of that module must still work with this package, so methods and fields may only be added.
 package engine
 
 import (
@@ -15,14 +14,14 @@ import (
 // Librdkafka is the librdkafka engine, or nil in a program that does not import it. That package sets it before main runs.
 var Librdkafka Engine
 
-// Module is what a program imports to have [Librdkafka].
+// Module is the import path that provides [Librdkafka].
 const Module = "github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka"
 
 // Engine creates readers and writers. Its errors may contain secrets.
 type Engine interface {
-	// Reader makes one without splits. It waits for no connection, but says what is wrong with the properties.
+	// Reader creates a reader without splits. It validates the properties, but does not wait for a connection.
 	Reader(ClientOptions) (Reader, error)
-	// Writer makes one for an attempt, as Reader does.
+	// Writer creates the writer for an attempt. Like Reader, it does not wait for a connection.
 	Writer(WriterOptions) (sink.Writer, error)
 }
 
@@ -30,20 +29,20 @@ type Engine interface {
 type ClientOptions struct {
 	// Properties are librdkafka's.
 	Properties map[string]string
-	// Log takes what the client says of itself. Secrets may be in it.
+	// Log receives the client's own log lines, which may contain secrets.
 	Log func(text string, args ...any)
-	// Token is where tokens for OAUTHBEARER are, nil with other mechanisms.
+	// Token supplies the tokens for OAUTHBEARER. It is nil for other mechanisms.
 	Token func(context.Context) (value string, extensions map[string]string, err error)
 }
 
 // WriterOptions are the options of a writer.
 type WriterOptions struct {
 	ClientOptions
-	// Notify is that of [sink.OpenOptions].
+	// Notify is the callback from [sink.OpenOptions].
 	Notify func()
-	// Topic is where records go that name none.
+	// Topic is the destination of records that name no topic.
 	Topic string
-	// NotWritten is the error, without secrets, of a record that will never be in a topic; "" is Topic.
+	// NotWritten returns the error, without secrets, for a record that can never be written to a topic. An empty topic means Topic.
 	NotWritten func(topic string, err error) error
 	// NoAnswer is called when brokers do not answer.
 	NoAnswer func(error)
@@ -51,19 +50,19 @@ type WriterOptions struct {
 
 // Reader reads splits. Only HighWatermarks may be called from another goroutine.
 type Reader interface {
-	// Add reads more splits, from StartOffset on and up to StopOffset where they are bounded. Their
-	// indexes in batches and positions follow those that are there.
+	// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, their
+	// indexes follow those of the existing splits.
 	Add([]source.Split)
-	// Poll appends at most so many records, and ends soon after so many bytes.
+	// Poll appends up to most records to b, and stops soon after maxBytes bytes.
 	//
 	// # Errors
 	//
-	// Those of package kerr, wrapped: what a broker has answered. [ErrFatal]: the reader is of no use any
-	// more. Others: no broker answers.
+	// An error that a broker has sent wraps an error of package kerr. [ErrFatal] means that the reader cannot be used any more. Any
+	// other error means that no broker answers.
 	Poll(ctx context.Context, b *source.Batch, most, maxBytes int) error
-	// Done tells that every split is at its stop.
+	// Done reports whether every split has reached its stop offset.
 	Done() bool
-	// Positions appends what is read next of each split.
+	// Positions appends the next read position of each split.
 	Positions(dst []source.Position) []source.Position
 	// HighWatermarks appends the offset after the last record of each split, -1 where it is not known yet.
 	HighWatermarks(dst []int64) []int64
@@ -73,5 +72,5 @@ type Reader interface {
 // ErrFatal means that a reader cannot continue.
 var ErrFatal = errors.New("the consumer cannot continue")
 
-// ErrClosed is of a writer that is closed again.
+// ErrClosed is returned when a writer is closed a second time.
 var ErrClosed = errors.New("the writer is closed")

@@ -8,7 +8,7 @@ type Generations struct {
 	Notify func() // as in sink.OpenOptions
 
 	mu sync.Mutex
-	// open has the numbers of generations first to the one that is written now.
+	// open holds the number of open records of each generation, from first to the current one.
 	open  []int
 	first uint64
 	err   error
@@ -60,7 +60,7 @@ func (g *Generations) Safe() (uint64, error) {
 	return g.first - 1, g.err
 }
 
-// Fail ends the attempt, with the first error.
+// Fail ends the attempt. Only the first error is kept.
 func (g *Generations) Fail(err error) {
 	g.mu.Lock()
 	news := g.err == nil && !g.over
@@ -82,7 +82,7 @@ func (g *Generations) End() bool {
 	return first
 }
 
-// Closed reports whether the writer is.
+// Closed reports whether the writer is closed.
 func (g *Generations) Closed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -8,21 +8,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answer is what one answer has of one partition: record batches, or an error.
+// answer is one partition's part of a Fetch response: record batches, or an error.
 type answer struct {
 	p       *partition
 	err     error
 	bytes   int    // what it holds in memory
-	since   int    // Reader.released when it arrived
-	raw     []byte // whole batches that are not begun
+	since   int    // the value of Reader.released when the answer arrived
+	raw     []byte // complete batches that have not been started
 	records records
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
-	// open are the producers with an aborted transaction at this place of the log.
+	// open holds the producers that have an aborted transaction at this position in the log.
 	open map[int64]struct{}
 }
 
-// inOrder sorts aborted transactions by their first offset: brokers sort them by the last one,
-// or not at all.
+// inOrder sorts aborted transactions by their first offset. Brokers sort them by their last offset, or not at all.
 func inOrder(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) []kmsg.FetchResponseTopicPartitionAbortedTransaction {
 	slices.SortFunc(aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
@@ -30,9 +29,9 @@ func inOrder(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) []kms
 	return aborted
 }
 
-// wholeBatches cuts what a broker sends to whole batches, and finds the offset behind them and
-// the epoch of the last one, both -1 if there is none. Damage is left to nextBatch, which knows
-// what came before it; so is a first batch that is cut, which no broker sends since KIP-74.
+// wholeBatches trims a broker's data to complete batches. It also returns the offset after those batches and the leader epoch of
+// the last one, or -1 for both if there is none. It leaves damaged data for nextBatch to report, which knows the preceding records.
+// The same goes for a truncated first batch, which no broker has sent since KIP-74.
 func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	next, epoch = -1, -1
 	for at := 0; ; {
@@ -55,8 +54,7 @@ func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	}
 }
 
-// nextBatch makes the records of the next batch those of the answer; it may have none. false:
-// there is none.
+// nextBatch loads the records of the answer's next batch, which may be empty. more is false if no batch is left.
 func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err error) {
 	if len(a.raw) == 0 {
 		return false, nil
@@ -88,8 +86,8 @@ func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err erro
 	return true, nil
 }
 
-// skips reports whether a batch is of a transaction that was aborted. An aborted transaction of a
-// producer begins at its first offset and ends at the next control batch of that producer.
+// skips reports whether a batch belongs to an aborted transaction. An aborted transaction of a producer begins at its first offset
+// and ends at the next control batch of that producer.
 func (a *answer) skips(h *header, b []byte) bool {
 	for len(a.aborted) > 0 && a.aborted[0].FirstOffset <= h.lastOffset {
 		if a.open == nil {
@@ -112,7 +110,7 @@ func (a *answer) skips(h *header, b []byte) bool {
 func isAbort(b []byte) bool {
 	data := b[headerBytes:]
 	_, at := varint(data, 0)   // length
-	_, at = varint(data, at+1) // timestamp, behind the attributes
+	_, at = varint(data, at+1) // the timestamp, after the attributes
 	_, at = varint(data, at)   // offset
 	n, at := varint(data, at)
 	return n >= 4 && at > 0 && at+4 <= len(data) && binary.BigEndian.Uint16(data[at+2:]) == 0

@@ -12,9 +12,9 @@ import (
 // Record batches, format v2: https://kafka.apache.org/documentation/#recordbatch.
 const (
 	headerBytes = 61
-	// overhead is what stands in front of what batchLength counts.
+	// overhead is the number of bytes at the start of a batch that batchLength does not count.
 	overhead = 12
-	// oldBytes is the least that a message of the formats before has behind that.
+	// oldBytes is the minimum size, after those bytes, of a message in the older formats.
 	oldBytes = 14
 	// Offsets of fields in the header.
 	atLength, atLeaderEpoch, atMagic, atCRC, atAttributes  = 8, 12, 16, 17, 21
@@ -23,14 +23,14 @@ const (
 	codecMask, appendTimeBit, transactionalBit, controlBit = 0x07, 0x08, 0x10, 0x20
 )
 
-// errDamaged is bytes that are no record batch, though their broker says so.
+// errDamaged means that a broker has sent bytes that are not a valid record batch.
 var errDamaged = errors.New("damaged record batch")
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{errDamaged}, args...)...)
 }
 
-// header is that of a batch.
+// header is the header of a record batch.
 type header struct {
 	baseOffset, lastOffset      int64
 	baseTimestamp, maxTimestamp int64
@@ -44,10 +44,10 @@ func (h *header) codec() kgo.CompressionCodecType {
 }
 func (h *header) is(bit int16) bool { return h.attributes&bit != 0 }
 
-// sizeOf returns how many bytes the first batch takes; whole reports whether they are all there.
-// Brokers cut the last batch of an answer off anywhere.
+// sizeOf returns the size of the first batch in raw, and whether that batch is complete. Brokers may truncate the last batch of a
+// response at any point.
 func sizeOf(raw []byte) (size int, whole bool, err error) {
-	if len(raw) <= atMagic { // which every format has at the same place
+	if len(raw) <= atMagic { // all formats have the magic byte at the same offset
 		return 0, false, nil
 	}
 	n, least := int32(binary.BigEndian.Uint32(raw[atLength:])), int32(headerBytes-overhead)
@@ -61,7 +61,7 @@ func sizeOf(raw []byte) (size int, whole bool, err error) {
 	return size, len(raw) >= size, nil
 }
 
-// parse reads the header of a whole batch and compares its checksum.
+// parse reads the header of a complete batch and verifies its checksum.
 func parse(b []byte) (h header, err error) {
 	switch magic := b[atMagic]; {
 	case magic < 2:
@@ -88,5 +88,5 @@ func parse(b []byte) (h header, err error) {
 	return h, nil
 }
 
-// castagnoli is the one table for which crc32 has instructions of the processor.
+// castagnoli is the CRC table for which package crc32 uses CPU instructions.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -10,37 +10,37 @@ import (
 )
 
 var (
-	// errOld is a batch in the format from before Kafka 0.11.
+	// errOld means that a batch has a format from before Kafka 0.11.
 	errOld = errors.New("its records are in a format from before Kafka 0.11, which this engine does not read; with engine=librdkafka the source reads them (docs/kafka.md)")
-	// errLarge is a batch that would take more memory than it may.
+	// errLarge means that a batch would exceed the memory limit when decompressed.
 	errLarge = errors.New("uncompressed, a record batch is larger than receive.message.max.bytes")
 )
 
-// smallBatch is the uncompressed size up to which a batch needs no memory of the budget.
+// smallBatch is the uncompressed size up to which a batch is not charged to the memory budget.
 const smallBatch = 2 << 20
 
-// unpacker uncompresses one batch after the other into the same memory.
+// unpacker decompresses batches one after another into the same buffer.
 type unpacker struct {
 	most   int
 	memory []byte
-	// byBound has a decompressor for each bound that was used.
+	// byBound holds a decompressor for each size limit that was used.
 	byBound map[int]kgo.Decompressor
 	budget  *budget.Buffer // nil outside a node
 	// awaited is set while the budget has granted memory for a large batch.
 	awaited bool
 }
 
-// newUnpacker makes one for batches of at most most bytes, uncompressed.
+// newUnpacker returns an unpacker for batches whose uncompressed size does not exceed the limit most.
 func newUnpacker(most int) *unpacker {
 	return &unpacker{most: most, byBound: map[int]kgo.Decompressor{}}
 }
 
-// within returns a decompressor with a bound.
+// within returns a decompressor with the given size limit.
 func (u *unpacker) within(bound int) kgo.Decompressor {
 	if d := u.byBound[bound]; d != nil {
 		return d
 	}
-	// The decompressor of kgo has a bound only as part of a client. This one never connects.
+	// kgo's decompressor takes a size limit only through a client. This client never connects.
 	k, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(bound), kgo.WithDecompressor(kgo.DefaultDecompressor(u)))
 	if err != nil {
 		panic(fmt.Sprintf("a client without any settings: %v", err))
@@ -56,8 +56,8 @@ func (u *unpacker) GetDecompressBytes([]byte, kgo.CompressionCodecType) []byte {
 // PutDecompressBytes implements kgo.PoolDecompressBytes.
 func (u *unpacker) PutDecompressBytes([]byte) {}
 
-// unpack uncompresses data, which is valid until the next call. A batch does not say how large it will be, so on a node the bound doubles
-// until the batch fits, and the memory for each bound is awaited.
+// unpack decompresses data. The result is valid until the next call. A batch does not state its uncompressed size, so on a node
+// unpack doubles the size limit until the batch fits, and waits for the memory budget at each step.
 func (u *unpacker) unpack(data []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	bound := u.most
 	if u.budget != nil {

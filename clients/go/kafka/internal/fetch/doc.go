@@ -1,4 +1,3 @@
-// Package fetch reads partitions of Kafka as columns: Fetch requests on connections of
-// franz-go, and record batches taken apart where they lie, without an object for a record.
-// DESIGN.md has the why.
+// Package fetch reads Kafka partitions into columns. It sends Fetch requests over franz-go's connections, and decodes record
+// batches in place, without an object for each record. DESIGN.md explains why.
 package fetch

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// endsEvery is how often a leader is asked where its partitions end, and endsLast how long its answer counts.
+	// endsEvery is how often a leader is asked where its partitions end, and endsLast is how long its answer stays valid.
 	endsEvery, endsLast = 500 * time.Millisecond, 2500 * time.Millisecond
-	// endsPatience is how long a question may take.
+	// endsPatience is the timeout of such a request.
 	endsPatience = 10 * time.Second
-	// anyBroker is who is asked for leaders, and the leader that is not known.
+	// anyBroker is the broker id for metadata requests, which any broker can answer. It also stands for an unknown leader.
 	anyBroker = -1
 )
 
@@ -31,29 +31,30 @@ type Ends struct {
 	mu    sync.Mutex
 	begun bool
 	ends  []*end
-	busy  map[int32]bool // brokers that have a question
-	// partitions has the number of partitions of each topic, and grown is set when one of them has risen.
+	busy  map[int32]bool // brokers with a request in flight
+	// partitions has the number of partitions of each topic, and grown is set when one of those numbers has increased.
 	partitions map[string]int
 	grown      bool
 }
 
-// end is what is known of one partition.
+// end holds the known end offset of one partition.
 type end struct {
 	name
 	leader int32
 	offset int64
-	// asked and at are when the question left and the answer came; zero: there is none.
+	// asked is when the request was sent, and at is when its answer arrived. They are zero if there is no answer.
 	asked, at time.Time
 }
 
-// NewEnds uses the connections of a client, which stays the caller's. It asks nothing before the first call of Recent.
+// NewEnds returns an Ends that uses the connections of a client, which the caller still owns. It sends no request before the first
+// call of Recent.
 func NewEnds(client *kgo.Client) *Ends {
 	e := &Ends{kafka: client, busy: map[int32]bool{}, partitions: map[string]int{}}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	return e
 }
 
-// Add adds splits after those that are there.
+// Add appends splits to the existing ones.
 func (e *Ends) Add(splits []source.Split) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -91,7 +92,7 @@ func (e *Ends) Grown() bool {
 	return grown
 }
 
-// Close ends the questions, and waits for that.
+// Close cancels all requests, and waits until they have ended.
 func (e *Ends) Close() {
 	e.mu.Lock()
 	e.cancel()
@@ -117,7 +118,7 @@ func (e *Ends) run() {
 	}
 }
 
-// ask puts a question to a broker that has none. The caller holds mu.
+// ask sends a request to a broker, unless one is already in flight. The caller holds mu.
 func (e *Ends) ask(broker int32, question func(context.Context)) {
 	if e.busy[broker] {
 		return
@@ -133,7 +134,7 @@ func (e *Ends) ask(broker int32, question func(context.Context)) {
 	})
 }
 
-// askLeaders asks for the partitions whose leaders are known. The caller holds mu.
+// askLeaders requests the end offsets of the partitions whose leaders are known. The caller holds mu.
 func (e *Ends) askLeaders(ends []*end) {
 	led := map[int32][]*end{}
 	for _, p := range ends {
@@ -155,7 +156,7 @@ func (e *Ends) findLeaders(ctx context.Context, ends []*end) {
 	}
 	resp, err := req.RequestWith(ctx, e.kafka)
 	if err != nil {
-		return // whoever reads the partitions reports it
+		return // the reader of the partitions reports this error
 	}
 	leaders := map[name]int32{}
 	for _, t := range resp.Topics {
@@ -196,7 +197,7 @@ func (e *Ends) findEnds(ctx context.Context, broker int32, ends []*end) {
 		t.Topic = topic
 		for _, number := range numbers {
 			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.Timestamp = number, -1 // the latest, with what open transactions have written
+			p.Partition, p.Timestamp = number, -1 // the latest offset, including records of open transactions
 			t.Partitions = append(t.Partitions, p)
 		}
 		req.Topics = append(req.Topics, t)
@@ -215,7 +216,7 @@ func (e *Ends) findEnds(ctx context.Context, broker int32, ends []*end) {
 	defer e.mu.Unlock()
 	for _, p := range ends {
 		switch offset, known := found[p.name]; {
-		case p.leader != broker: // another one has taken over meanwhile
+		case p.leader != broker: // the leader has changed meanwhile
 		case known:
 			p.offset, p.asked, p.at = offset, asked, time.Now()
 		default:

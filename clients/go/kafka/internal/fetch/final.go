@@ -2,8 +2,8 @@ package fetch
 
 import "errors"
 
-// IsFinal reports whether an error of Poll will not go away by polling again: what a broker sends
-// cannot be read, or it has lost what was read.
+// IsFinal reports whether polling again cannot fix an error from Poll. That is so if a broker's data cannot be decoded, or if the
+// broker has lost records that were already read.
 func IsFinal(err error) bool {
 	var cut *TruncatedError
 	return errors.Is(err, errDamaged) || errors.Is(err, errOld) || errors.Is(err, errLarge) || errors.As(err, &cut)

@@ -9,14 +9,14 @@ import (
 const (
 	// heldAnswers is how many answers of one partition may wait for Poll.
 	heldAnswers = 2
-	// shortWait is how long a broker waits if partitions that it leads are left out: they may
-	// have room in the next moment, and it answers one request after the other.
+	// shortWait is the maximum wait of a Fetch request that omits some of the broker's partitions. Those partitions may have room
+	// again in a moment, and the broker answers only one request at a time.
 	shortWait = 5 * time.Millisecond
-	// firstPause and longestPause are between tries of a partition that has an error.
+	// firstPause and longestPause bound the pause between retries for a partition that has an error.
 	firstPause, longestPause = 20 * time.Millisecond, time.Second
 )
 
-// run asks every broker for what it has, one request of each at a time.
+// run fetches from all brokers, with at most one request in flight for each.
 func (r *Reader) run() {
 	answers, busy := make(chan *question), map[int32]bool{}
 	defer func() {
@@ -48,7 +48,7 @@ func (r *Reader) run() {
 		case q := <-answers:
 			delete(busy, q.node)
 			if r.ctx.Err() != nil {
-				return // what Close cancels is no trouble to tell
+				return // a request that Close has cancelled is not an error
 			}
 			r.mu.Lock()
 			r.answered(q)
@@ -57,8 +57,7 @@ func (r *Reader) run() {
 	}
 }
 
-// due returns the questions that may be asked now, and how long until there may be others, 0 for
-// never. The caller holds mu.
+// due returns the requests that may be sent now, and the time until more may become due, or 0 if none will. The caller holds mu.
 func (r *Reader) due(busy map[int32]bool) (due []*question, wait time.Duration) {
 	r.fit()
 	if r.heldBytes >= r.scaled(r.options.HeldBytes) {
@@ -95,8 +94,8 @@ func (r *Reader) due(busy map[int32]bool) (due []*question, wait time.Duration) 
 		if full[q.node] {
 			q.wait = min(q.wait, shortWait)
 		}
-		// A broker fills its answer from the front, and sends a batch that is larger than the
-		// limits only of the first that has any: whoever got records last is the last.
+		// A broker fills its response in request order, and sends an oversized batch only for the first partition that has data. So
+		// the partition that got records most recently goes last.
 		slices.SortFunc(q.parts, func(a, b *partition) int { return cmp.Compare(a.fed, b.fed) })
 	}
 	return due, wait

@@ -1,9 +1,9 @@
 package fetch
 
 const (
-	// leastBytes is what a reader may hold however full its node is.
+	// leastBytes is the memory that a reader may always use, however full its node is.
 	leastBytes = 1 << 20
-	// batchCopies is about how many copies a node has of what one poll appends.
+	// batchCopies is the approximate number of copies that a node makes of the records of one poll.
 	batchCopies = 3
 )
 
@@ -15,14 +15,16 @@ func (r *Reader) fit() {
 	wanted := int64(r.options.HeldBytes) + (1+batchCopies)*int64(r.options.MaxBytes)
 	granted := r.memory.Fit(leastBytes, wanted)
 	r.shrunk = 1 - float64(granted)/float64(wanted)
-	// A broker sends a larger batch all the same. Whoever runs the reader hears if the node has no room for that batch.
+	// A broker sends an oversized batch regardless of the limits. The reader's owner is notified if the node has no memory for that
+	// batch.
 	_ = r.memory.Keep(max(int64(r.heldBytes)-granted, 0))
 }
 
 // scaled returns the part of a configured size that the reader may use. The caller holds mu.
 func (r *Reader) scaled(bytes int) int { return max(bytes-int(r.shrunk*float64(bytes)), 1) }
 
-// answerBytes returns the limit of one answer. Where memory is short, all brokers share it. The caller holds mu.
+// answerBytes returns the size limit of one response. If memory is short, the limit is divided among the brokers. The caller holds
+// mu.
 func (r *Reader) answerBytes() int32 {
 	if r.shrunk == 0 {
 		return r.options.MaxBytes
@@ -34,7 +36,7 @@ func (r *Reader) answerBytes() int32 {
 	return int32(r.scaled(int(r.options.MaxBytes) / len(leaders)))
 }
 
-// pollBytes returns how much of maxBytes a poll may append. Between two record batches it gives back the memory of a large one.
+// pollBytes returns how much of maxBytes a poll may append. Between two record batches it releases the memory of a large batch.
 func (r *Reader) pollBytes(maxBytes int) int {
 	if r.memory == nil {
 		return maxBytes

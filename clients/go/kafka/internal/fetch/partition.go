@@ -12,40 +12,40 @@ import (
 	"github.com/holdfast-io/holdfast/internal/backoff"
 )
 
-// partition is one that is read.
+// partition is a partition that the Reader reads.
 type partition struct {
 	topic  string
 	number int32
 	index  int32 // in batches and positions
 	stop   int64 // the first offset that is not read
 
-	// position is what Poll gives next; its goroutine has it.
+	// position is the next position that Poll returns. Only the goroutine that calls Poll uses it.
 	position source.Position
-	// timestamp is the highest of the batch that Poll began last; its goroutine has it too.
+	// timestamp is the highest timestamp in the batch that Poll started last. Only the goroutine that calls Poll uses it.
 	timestamp int64
 	high      atomic.Int64
 
 	// The rest is guarded by Reader.mu.
 
-	// fetchFrom is the offset that is asked for next, and epoch the leader epoch of the last
-	// batch in front of it, -1 if unknown: with it a broker finds out that its log was cut.
+	// fetchFrom is the next offset to fetch. epoch is the leader epoch of the last batch before that offset, or -1 if unknown. A
+	// broker uses the epoch to detect that its log was truncated.
 	fetchFrom int64
 	epoch     int32
 	leader    int32 // -1: not known
-	// leaderEpoch is that of the metadata, -1 if unknown.
+	// leaderEpoch is the leader epoch according to the metadata, or -1 if unknown.
 	leaderEpoch int32
-	// topicID is that of the topic which is read, zero if unknown. It never becomes another one.
+	// topicID is the id of the topic being read, or zero if unknown. Once it is known, it never changes.
 	topicID [16]byte
-	// clusterID is that of the cluster, empty if unknown. It counts for topics without an id.
+	// clusterID is the id of the cluster, or empty if unknown. It is checked for topics that have no id.
 	clusterID string
-	// replica is the broker to read instead, -1 for none, and reconsider is until when.
+	// replica is the broker to read from instead of the leader, or -1. reconsider is when that choice expires.
 	replica    int32
 	reconsider time.Time
-	held       int   // answers that nobody has taken yet
-	fed        int   // the greater, the later it got records
-	asked      bool  // a request for it is under way
+	held       int   // number of answers that Poll has not taken yet
+	fed        int   // higher for partitions that got records more recently
+	asked      bool  // a request for the partition is in flight
 	askedFrom  int64 // and with which offset
-	// notBefore is when it may be asked for again after an error.
+	// notBefore is the earliest time to fetch the partition again after an error.
 	notBefore time.Time
 	failures  int
 }
@@ -63,12 +63,12 @@ func newPartition(sp source.Split, index int) *partition {
 	return p
 }
 
-// isElsewhere reports whether an answer is of another cluster than the one that is read.
+// isElsewhere reports whether a metadata response comes from a different cluster than the one being read.
 func (p *partition) isElsewhere(m *kmsg.MetadataResponse) bool {
 	return p.clusterID != "" && m.ClusterID != nil && *m.ClusterID != p.clusterID
 }
 
-// atStop is for the goroutine of Poll.
+// atStop reports whether the partition has reached its stop offset. Only the goroutine that calls Poll may call it.
 func (p *partition) atStop() bool { return p.position.NextOffset >= p.stop }
 
 // advance moves the position, never back and never beyond the stop.
@@ -79,8 +79,7 @@ func (p *partition) advance(next int64, epoch int32) {
 }
 
 const (
-	// replicaAge is how long a replica is read until the leader may name a better one: Kafka's
-	// metadata.max.age.ms.
+	// replicaAge is how long a replica is read before the leader may name a better one, like Kafka's metadata.max.age.ms.
 	replicaAge = 5 * time.Minute
 	// shunned is how long the leader is read after a replica failed.
 	shunned = time.Minute
@@ -91,7 +90,7 @@ func (p *partition) follow(replica int32) {
 	p.replica, p.reconsider = replica, time.Now().Add(replicaAge)
 }
 
-// shunReplicas reads the leader, which does not name a replica for a while.
+// shunReplicas switches to the leader, and keeps the leader from naming a replica for a while.
 func (p *partition) shunReplicas() {
 	p.replica, p.reconsider = -1, time.Now().Add(shunned)
 }
@@ -107,7 +106,7 @@ func (p *partition) node(now time.Time) int32 {
 	return p.leader
 }
 
-// pause puts off the next question after an error.
+// pause delays the next request after an error.
 func (p *partition) pause() {
 	wait := backoff.Delay(firstPause, longestPause, p.failures)
 	p.failures++
@@ -118,14 +117,14 @@ func (p *partition) failed(err error) error {
 	return &PartitionError{Split: int(p.index), Topic: p.topic, Partition: uint32(p.number), Offset: p.position.NextOffset, Err: err}
 }
 
-// PartitionError is why a partition cannot be read now.
+// PartitionError says why a partition cannot be read at the moment.
 type PartitionError struct {
 	Split     int
 	Topic     string
 	Partition uint32
-	// Offset is where reading it goes on.
+	// Offset is the offset at which reading would continue.
 	Offset int64
-	Err    error // a *kerr.Error where a broker says so
+	Err    error // a *kerr.Error if a broker has sent the error
 }
 
 // Error implements error.

@@ -16,16 +16,16 @@ import (
 // Options configure a [Reader]. A zero field means Kafka's default.
 type Options struct {
 	ReadCommitted bool
-	// MaxBytes of one answer (fetch.max.bytes), and of one partition in it
-	// (max.partition.fetch.bytes); a larger batch comes all the same, alone.
+	// MaxBytes limits one response (fetch.max.bytes), and PartitionBytes limits one partition in it (max.partition.fetch.bytes). A
+	// larger batch is still delivered, alone.
 	MaxBytes, PartitionBytes int32
 	// MaxWait is how long a broker waits for MinBytes (fetch.wait.max.ms, fetch.min.bytes).
 	MaxWait  time.Duration
 	MinBytes int32
-	// HeldBytes is how much may wait for Poll before no more is asked for
-	// (queued.max.messages.kbytes); what is under way then comes on top.
+	// HeldBytes is how many bytes may wait for Poll before fetching pauses (queued.max.messages.kbytes). Responses that are already
+	// in flight can exceed it.
 	HeldBytes int
-	// Rack is where this process is (client.rack): a replica there may be read.
+	// Rack is the rack of this process (client.rack). The reader may read from a replica in the same rack.
 	Rack string
 }
 
@@ -38,12 +38,11 @@ const (
 	firstPoll = 50 * time.Millisecond
 	// rowsAtOnce is how many records are decoded at a time.
 	rowsAtOnce = 1024
-	// turnRecords is how many records an answer gives before another may have its turn, at the end of a batch.
+	// turnRecords is how many records Poll takes from one answer before it may switch to another, at the end of a batch.
 	turnRecords = 256
 )
 
-// Reader reads partitions, each from an offset on. Poll, Add and Positions are for one
-// goroutine.
+// Reader reads partitions, each starting at an offset. Poll, Add and Positions must be called from one goroutine.
 type Reader struct {
 	kafka   *kgo.Client
 	options Options
@@ -54,21 +53,21 @@ type Reader struct {
 	unpack  *unpacker
 	memory  *budget.Buffer // nil outside a node
 
-	current *answer // what Poll takes records from; nil: the next one
-	given   int     // records of current in this turn
+	current *answer // the answer that Poll is reading, or nil between answers
+	given   int     // records taken from current in this turn
 	rows    []source.Row
-	ready   chan struct{} // has one when something has arrived
+	ready   chan struct{} // signalled when an answer has arrived
 
 	mu         sync.Mutex
-	byName     *kgo.Client // nil until a topic has no id
+	byName     *kgo.Client // created when a topic without an id is found
 	partitions []*partition
 	arrived    []*answer
-	heldBytes  int     // of those that arrived and are not released
-	released   int     // bytes of all answers so far
-	feeds      int     // how often a partition got records
+	heldBytes  int     // size of the answers that have arrived and are not released
+	released   int     // total size of all released answers
+	feeds      int     // counts how often any partition has received records
 	shrunk     float64 // the share of the configured sizes for which the node has no room
 
-	wake chan struct{} // has one when something may be fetched
+	wake chan struct{} // signalled when there may be something to fetch
 }
 
 // NewReader creates a reader on the connections of a client, which the caller still owns. On a node, ctx has the memory budget.
@@ -96,7 +95,7 @@ func NewReader(ctx context.Context, client *kgo.Client, o Options, log *slog.Log
 	return r
 }
 
-// Close ends all reading, and waits for it.
+// Close stops reading, and waits until all requests have ended.
 func (r *Reader) Close() {
 	r.cancel()
 	r.running.Wait()
@@ -105,8 +104,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// Add reads more splits, from StartOffset on and up to StopOffset where they are bounded.
-// Their indexes in batches and positions go on from those that are there.
+// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, their
+// indexes follow those of the existing splits.
 func (r *Reader) Add(splits []source.Split) {
 	r.mu.Lock()
 	for _, sp := range splits {
@@ -138,8 +137,7 @@ func (r *Reader) Positions(dst []source.Position) []source.Position {
 	return dst
 }
 
-// HighWatermarks appends the offset behind the last record of each split, -1 where it is not
-// known yet. It may be called by any goroutine.
+// HighWatermarks appends the offset after the last record of each split, or -1 if that is not known yet. Any goroutine may call it.
 func (r *Reader) HighWatermarks(dst []int64) []int64 {
 	for _, p := range r.all() {
 		dst = append(dst, p.high.Load())
@@ -147,7 +145,7 @@ func (r *Reader) HighWatermarks(dst []int64) []int64 {
 	return dst
 }
 
-// Done reports whether every split is at its stop.
+// Done reports whether every split has reached its stop offset.
 func (r *Reader) Done() bool {
 	for _, p := range r.all() {
 		if !p.atStop() {
@@ -162,8 +160,7 @@ func (r *Reader) Done() bool {
 //
 // # Errors
 //
-// [PartitionError]: the partition is tried again after a while, if Poll is called again. Records
-// that are in b then are good.
+// After a [PartitionError], a later Poll retries the partition. The records that are already in b are valid.
 func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) error {
 	maxBytes = r.pollBytes(maxBytes)
 	for b.Len() < most && b.Bytes() < maxBytes && ctx.Err() == nil {
@@ -196,7 +193,7 @@ func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 	return nil
 }
 
-// next returns the next answer, nil if none comes soon.
+// next returns the next answer, or nil if none arrives soon.
 func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	var over <-chan time.Time
 	for {
@@ -243,7 +240,7 @@ func (r *Reader) choose() int {
 	return earliest
 }
 
-// release is done with an answer, which makes room for another.
+// release frees an answer, which makes room for another.
 func (r *Reader) release(a *answer) {
 	r.current = nil
 	r.mu.Lock()
@@ -254,8 +251,8 @@ func (r *Reader) release(a *answer) {
 	r.notify()
 }
 
-// putBack reads a partition from its position again, behind which something is damaged. What
-// came of it meanwhile goes: records must not be left out.
+// putBack fetches a partition again from its current position, because the data after that position is damaged. It discards the
+// partition's later answers, so that no record is skipped.
 func (r *Reader) putBack(p *partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -268,11 +265,11 @@ func (r *Reader) putBack(p *partition) {
 		return true
 	})
 	p.fetchFrom, p.epoch = p.position.NextOffset, p.position.LeaderEpoch
-	p.shunReplicas() // another replica may have it whole
+	p.shunReplicas() // another replica may have an intact copy
 	p.pause()
 }
 
-// take moves records of an answer into b; false: there are no more of it.
+// take moves records from an answer into b. It returns false if the answer has no records left.
 func (r *Reader) take(a *answer, b *source.Batch, most, room int) (more bool, err error) {
 	p := a.p
 	if p.atStop() {
@@ -282,7 +279,7 @@ func (r *Reader) take(a *answer, b *source.Batch, most, room int) (more bool, er
 		if more, err := a.nextBatch(r.unpack, r.options.ReadCommitted); !more || err != nil {
 			return false, err
 		}
-		if a.records.left == 0 { // it has none, or none that may be read
+		if a.records.left == 0 { // the batch has no readable records left
 			p.advance(a.records.lastOffset+1, a.records.leaderEpoch)
 			if p.atStop() {
 				return false, nil

@@ -4,24 +4,23 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// records are those of one batch, uncompressed.
+// records holds the uncompressed records of one batch.
 type records struct {
 	header
 	data []byte
-	at   int   // where the next one begins
+	at   int   // offset in data of the next record
 	left int32 // how many there are
 }
 
-// take decodes at most len(rows) records and one more than fit into room bytes. It returns how
-// many of them are at from or behind it and in front of to; their offsets rise. Keys and values
-// are places in data[begin:r.at].
+// take decodes up to len(rows) records, and stops after the first record that exceeds room bytes. It returns the number of those
+// records whose offsets are in [from, to). Their offsets increase. Keys and values are ranges in data[begin:r.at].
 func (r *records) take(rows []source.Row, room int, from, to int64) (n, begin int, err error) {
 	begin = r.at
 	data, at, left := r.data, r.at, r.left
 	last := uint64(r.lastOffset - r.baseOffset)
 	for n < len(rows) && left > 0 && (at-begin < room || n == 0) {
 		row := &rows[n]
-		// Until they are known to be wanted, the row has the differences to the batch.
+		// Until the record is known to be wanted, its row holds the offset and timestamp relative to the batch.
 		at = next(data, at, begin, row)
 		if at == 0 || uint64(row.Offset) > last {
 			return 0, begin, damaged("%d records in front of offset %d are not there", r.left, r.lastOffset+1)
@@ -51,23 +50,23 @@ func (r *records) take(rows []source.Row, room int, from, to int64) (n, begin in
 	return n, begin, nil
 }
 
-// next decodes the record at a place, and returns where the next one begins, 0 if it is damaged.
-// Keys and values are places behind begin. Nearly all numbers have one byte; asked for here they
-// cost no call, which makes reading faster by a third.
+// next decodes the record at index at, and returns the index of the next record, or 0 if the record is damaged. The ranges of keys
+// and values are relative to begin. Nearly all varints have one byte. Decoding those inline avoids a call, which makes reading a
+// third faster.
 func next(data []byte, at, begin int, row *source.Row) int {
 	length, at := varint(data, at)
 	if at == 0 || length < 1 || length > int64(len(data)-at) {
 		return 0
 	}
 	end := at + int(length)
-	in := data[:end] // nothing of a record is behind its end
-	at++             // its attributes are not used
+	in := data[:end] // no field may extend beyond the record's end
+	at++             // skip the attributes, which are unused
 	if isShort(in, at) {
 		row.TimestampMillis, at = zigzag(uint64(in[at])), at+1
 	} else if row.TimestampMillis, at = varint(in, at); at == 0 {
 		return 0
 	}
-	if row.Offset, at = varint(in, at); at == 0 { // long behind the 64th record
+	if row.Offset, at = varint(in, at); at == 0 { // more than one byte after the 64th record
 		return 0
 	}
 	var n int64
@@ -88,12 +87,13 @@ func next(data []byte, at, begin int, row *source.Row) int {
 	if n > int64(len(in)-at) {
 		return 0
 	}
-	// Headers are after the value. They are decoded if somebody asks for them.
+	// The headers follow the value. They are decoded only on demand.
 	row.ValueFrom, row.ValueTo, _ = place(n, at, begin)
 	return end
 }
 
-// place returns where n bytes at a place are behind begin, and where they end. Less than 0 is a null, which ends where it is.
+// place returns the range, relative to begin, of the n bytes at index at, and the index after them. A negative n means null, which
+// takes no bytes.
 func place(n int64, at, begin int) (from, to int32, end int) {
 	if n < 0 {
 		return source.Null, int32(at - begin), at
@@ -104,10 +104,10 @@ func place(n int64, at, begin int) (from, to int32, end int) {
 
 func isShort(b []byte, at int) bool { return uint(at) < uint(len(b)) && b[at] < 0x80 }
 
-// zigzag has the sign in its lowest bit.
+// zigzag decodes a number whose sign is in the lowest bit.
 func zigzag(x uint64) int64 { return int64(x>>1) ^ -int64(x&1) }
 
-// varint reads a number, and where the next thing begins, 0 if there is none.
+// varint reads a number, and returns the index after it. That index is 0 if there is no valid number.
 func varint(b []byte, at int) (int64, int) {
 	var x uint64
 	for shift := 0; at < len(b) && shift < 64; shift += 7 {

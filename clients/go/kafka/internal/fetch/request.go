@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// newestFetch is the first version that names topics by their ids: so nothing is ever read of another topic of the same
-// name. newestByName is the last one that has names, for topics without an id. Since version 12 a broker tells where
-// its log was cut (KIP-320, KIP-595).
+// newestFetch is the first Fetch version that identifies topics by id, so that the reader never reads another topic with the same
+// name. newestByName is the last version that uses names, for topics without an id. From version 12 on, a broker reports where its
+// log was truncated (KIP-320, KIP-595).
 const newestFetch, newestByName = 13, 12
 
 // MaxVersions returns the versions of requests that a client for a [Reader] may use.
@@ -21,14 +21,14 @@ func MaxVersions() *kversion.Versions { return versions(newestFetch) }
 func versions(fetch int16) *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(kmsg.Fetch), fetch)
-	// The last ones with names: a broker may know later ones although its topics have no ids.
+	// Use the last versions that have topic names. A broker may support later versions although its topics have no ids.
 	v.SetMaxKeyVersion(int16(kmsg.OffsetCommit), 9)
 	v.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9)
 	return v
 }
 
-// client returns the one to ask with. A broker may know requests by id although its topics have none, as long as a cluster
-// is not wholly upgraded to Kafka 2.8.
+// client returns the client with which to send a request. During an upgrade to Kafka 2.8, a broker may support requests by id
+// although its topics have no ids yet.
 func (r *Reader) client(q *question) (*kgo.Client, error) {
 	if !slices.ContainsFunc(q.parts, func(p *partition) bool { return p.topicID == [16]byte{} }) {
 		return r.kafka, nil
@@ -45,7 +45,7 @@ func (r *Reader) client(q *question) (*kgo.Client, error) {
 	return r.byName, nil
 }
 
-// question is a Fetch request to one broker, or with node -1 one for leaders.
+// question is a Fetch request to one broker or, if node is -1, a metadata request for the leaders.
 type question struct {
 	node  int32
 	parts []*partition
@@ -56,7 +56,7 @@ type question struct {
 	err     error
 }
 
-// ask sends it and waits for the answer.
+// ask sends a request and waits for the response.
 func (r *Reader) ask(q *question) {
 	if q.node < 0 {
 		req := kmsg.NewPtrMetadataRequest()
@@ -98,7 +98,7 @@ func (r *Reader) request(q *question) *kmsg.FetchRequest {
 	req.MinBytes = min(req.MinBytes, req.MaxBytes)
 	for _, p := range q.parts {
 		if p.replica < 0 && now.Before(p.reconsider) {
-			req.Rack = "" // or the leader would name the replica again that failed
+			req.Rack = "" // otherwise the leader would name the failed replica again
 		}
 		i, ok := index[p.topic]
 		if !ok {

@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// name names a partition.
+// name identifies a partition.
 type name struct {
 	topic  string
 	number int32
 }
 
-// answered takes an answer apart. The caller holds mu.
+// answered handles a response. The caller holds mu.
 func (r *Reader) answered(q *question) {
 	left, topics := map[name]*partition{}, map[[16]byte]string{}
 	for _, p := range q.parts {
@@ -30,7 +30,8 @@ func (r *Reader) answered(q *question) {
 	case q.leaders != nil:
 		r.lead(q.leaders, left)
 	case len(q.fetched.Topics) == 0 && q.fetched.ThrottleMillis > 0:
-		// That is how a quota is kept. The client waits for that time before it asks this broker again.
+		// This is how a broker enforces a quota. The client waits for the throttle time before it sends this broker another
+		// request.
 	default:
 		for i := range q.fetched.Topics {
 			t := &q.fetched.Topics[i]
@@ -46,7 +47,7 @@ func (r *Reader) answered(q *question) {
 			}
 		}
 		if len(left) < len(q.parts) {
-			return // an answer that is full may leave the others out
+			return // a full response may omit the other partitions
 		}
 		for _, p := range left {
 			r.trouble(p, errLeftOut)
@@ -54,10 +55,10 @@ func (r *Reader) answered(q *question) {
 	}
 }
 
-// errLeftOut is an answer that has nothing that was asked for.
+// errLeftOut means that a response contains none of the requested partitions.
 var errLeftOut = errors.New("the broker's answer does not have the partition")
 
-// unanswered is a request that failed as a whole. One partition is enough to tell it.
+// unanswered handles a request that has failed as a whole. Reporting the error for one partition is enough.
 func (r *Reader) unanswered(q *question) {
 	r.log.Debug("a broker of Kafka does not answer", "node", q.node, "error", q.err)
 	told := false
@@ -67,7 +68,7 @@ func (r *Reader) unanswered(q *question) {
 			continue
 		}
 		p.leader = -1
-		// For leaders the client itself has asked every broker, more than once.
+		// For a metadata request, the client has already tried every broker more than once.
 		p.pause()
 		if !told && (p.failures > patient || q.node < 0) {
 			r.report(p, q.err)
@@ -76,7 +77,7 @@ func (r *Reader) unanswered(q *question) {
 	}
 }
 
-// lead notes who leads. What is older than what is known (KIP-320) is asked for again.
+// lead records the partitions' leaders. Metadata that is older than the known leader epoch (KIP-320) is requested again.
 func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 	for _, t := range m.Topics {
 		if t.Topic == nil {
@@ -92,7 +93,7 @@ func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 			if p.topicID == [16]byte{} {
 				p.topicID = t.TopicID
 			}
-			if t.TopicID != p.topicID && t.TopicID != [16]byte{} || t.TopicID == [16]byte{} && p.isElsewhere(m) { // another topic of that name
+			if t.TopicID != p.topicID && t.TopicID != [16]byte{} || t.TopicID == [16]byte{} && p.isElsewhere(m) { // a different topic with the same name
 				p.leader, p.leaderEpoch = -1, -1
 				p.pause()
 				r.report(p, kerr.InconsistentTopicID)
@@ -106,11 +107,11 @@ func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 		}
 		err := kerr.ErrorForCode(t.ErrorCode)
 		if err == nil {
-			err = kerr.UnknownTopicOrPartition // for what the topic does not have
+			err = kerr.UnknownTopicOrPartition // for partitions that the topic does not have
 		}
 		for n, p := range left {
 			if n.topic == *t.Topic {
-				p.leaderEpoch = -1 // brokers before 2.8 have no ids of topics
+				p.leaderEpoch = -1 // brokers before 2.8 have no topic ids
 				r.trouble(p, err)
 				delete(left, n)
 			}
@@ -121,17 +122,17 @@ func (r *Reader) lead(m *kmsg.MetadataResponse, left map[name]*partition) {
 	}
 }
 
-// fetched takes what a broker says of one partition.
+// fetched handles one partition's part of a Fetch response.
 func (r *Reader) fetched(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	if p.askedFrom != p.fetchFrom {
-		return // it was put back meanwhile
+		return // the partition was reset by putBack meanwhile
 	}
 	err := kerr.ErrorForCode(f.ErrorCode)
 	if end := f.DivergingEpoch.EndOffset; err == nil && end >= 0 {
 		if end < p.fetchFrom {
 			err = &TruncatedError{EndOffset: end, Epoch: f.DivergingEpoch.Epoch}
 		} else {
-			p.epoch = -1 // or the broker, which does not know that epoch, would send nothing else
+			p.epoch = -1 // otherwise the broker, which does not know that epoch, would keep sending this error
 		}
 	}
 	switch {
@@ -149,11 +150,11 @@ func (r *Reader) fetched(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// patient is how many failures in a row are nobody's business: a leader that dies is replaced.
+// patient is how many consecutive failures are not reported, because a dead leader is usually replaced soon.
 const patient = 5
 
-// trouble asks for a partition again after a while, whoever leads it then. What may pass by
-// itself is told only if it does not.
+// trouble schedules another request for a partition, to whichever broker leads it then. An error that may be temporary is reported
+// only if it persists.
 func (r *Reader) trouble(p *partition, err error) {
 	p.leader = -1
 	p.pause()
@@ -164,7 +165,8 @@ func (r *Reader) trouble(p *partition, err error) {
 	r.log.Debug("a partition of Kafka is asked for again", "topic", p.topic, "partition", p.number, "because", err)
 }
 
-// passes reports whether another broker leads, or soon will, or that one does not know it yet.
+// passes reports whether an error is temporary: the leader has changed or is about to, or the new leader does not know its role
+// yet.
 func passes(err error) bool {
 	for _, e := range []error{
 		kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch,
@@ -178,7 +180,7 @@ func passes(err error) bool {
 	return false
 }
 
-// batches hands record batches on, and asks behind them next.
+// batches queues record batches for Poll, and sets the next fetch offset to their end.
 func (r *Reader) batches(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	raw, next, epoch := wholeBatches(f.RecordBatches)
 	if len(raw) == 0 {
@@ -190,7 +192,7 @@ func (r *Reader) batches(p *partition, f *kmsg.FetchResponseTopicPartition) {
 			p.epoch = epoch
 		}
 	} else {
-		p.pause() // damage, which Poll will find, or old news
+		p.pause() // the data is damaged, which Poll will report, or was already read
 	}
 	r.feeds++
 	p.fed = r.feeds
