@@ -13,7 +13,7 @@ import (
 // keep it: a change of the rules creates a new one.
 func (view *View) Rules() *holdfastv1.Rules { return view.rules }
 
-// applySetRules replaces the rules if they are still those that the proposer has judged.
+// applySetRules replaces the access rules, unless they have changed since the proposer authorized the request.
 func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResult {
 	key := requestKey("rules", "", c.RequestId)
 	if r := m.keptResult(key); r != nil {

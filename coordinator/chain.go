@@ -6,8 +6,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Operators between which no record leaves its subtask are a chain, and a vertex runs it. On the other edges records move
-// between subtasks, and vertices that edges connect are a region (docs/exchange.md).
+// A chain is a group of operators whose records stay within one subtask; a vertex runs one chain. All other edges move records
+// between subtasks. Vertices that are connected by such edges form a region (docs/exchange.md).
 
 // MaxRegion is the most subtasks in a region, since one log entry assigns all of them.
 const MaxRegion = 512
@@ -19,7 +19,7 @@ func ChainHeads(operators []*holdfastv1.Operator) map[string]string {
 	for _, o := range operators {
 		heads[o.Uid], parallelism[o.Uid] = chainOf(o, heads, parallelism), o.Parallelism
 		if o.Elsewhere != nil {
-			parallelism[o.Uid] = 0 // which no operator has: none goes on in its chain
+			parallelism[o.Uid] = 0 // no operator has parallelism 0, so none joins this chain
 		}
 	}
 	return heads
@@ -40,7 +40,7 @@ func chainOf(o *holdfastv1.Operator, heads map[string]string, parallelism map[st
 	return head
 }
 
-// staysInSubtask reports whether the records of an input come from the subtask itself, if both operators have this parallelism.
+// staysInSubtask reports whether the records of an input stay within their subtask when both operators have the given parallelism.
 func staysInSubtask(in *holdfastv1.OperatorInput, parallelism uint32) bool {
 	switch in.Partitioning {
 	case holdfastv1.Partitioning_PARTITIONING_FORWARD, holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED:
@@ -66,7 +66,7 @@ func chainsAt(operators []*holdfastv1.Operator, version uint32) map[string]strin
 	return heads
 }
 
-// hasSource reports whether the chain of a vertex begins with a source. The records of others come on edges.
+// hasSource reports whether the chain of a vertex begins with a source. Other vertices receive their records over edges.
 func hasSource(v vertexState) bool { return len(v.GetInputs()) == 0 }
 
 // setRegions finds the vertices that edges connect.
@@ -137,23 +137,23 @@ func makeVertices(s *holdfastv1.JobSpec, heads map[string]string) []vertexState 
 	return vs
 }
 
-// EdgeView is an edge of a running subtask, on which records come from other subtasks or go to them.
+// EdgeView describes an edge over which a running subtask exchanges records with other subtasks.
 type EdgeView struct {
 	ID uint32
-	// OperatorUID is the operator that the edge leads into, Input which of its inputs it is, and FromUID the operator whose
-	// output it has.
+	// OperatorUID is the receiving operator, Input is the index of its input, and FromUID is the sending operator.
 	OperatorUID  string
 	Input        uint32
 	FromUID      string
 	Partitioning holdfastv1.Partitioning
-	// KeyGroups are those of the vertex that the edge leads to.
+	// KeyGroups is the number of key groups of the receiving vertex.
 	KeyGroups uint32
 	// ChainUID is the first operator of the chain at the other end.
 	ChainUID string
-	// Of an input: TableOf is the kind of the join whose table it carries, if any. Loads is set if its senders wait for a table when they begin.
+	// These fields apply to inputs only. If the input carries the table of a join, TableOf is the kind of that join. Loads is set
+	// if the senders wait for a table when they start.
 	TableOf holdfastv1.OperatorKind
 	Loads   bool
-	// Subtasks are at the other end, by their indexes: of an input all senders, of an output all targets.
+	// Subtasks lists the subtasks at the other end, by index: the senders of an input, or the targets of an output.
 	Subtasks []EdgeSubtask
 }
 
@@ -184,7 +184,7 @@ func (view *View) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	return inputs, outputs
 }
 
-// viewOfEdge describes an edge that leads to a vertex, with the subtasks of the one at its other end.
+// viewOfEdge describes an edge that leads to the vertex to. It lists the subtasks of the vertex other.
 func viewOfEdge(e *internalv1.Edge, to, other vertexState) EdgeView {
 	out := EdgeView{ID: e.Id, OperatorUID: e.OperatorUid, Input: e.Input, FromUID: e.FromUid, Partitioning: e.Partitioning, KeyGroups: to.KeyGroups}
 	out.ChainUID = other.GetOperatorUid()
@@ -203,7 +203,7 @@ func vertexOfID(j jobState, id uint32) vertexState {
 	return nil
 }
 
-// edgeIDs are edges as a client knows them. Their parallelism is that of the subtasks that they lead to.
+// edgeIDs converts edges to the form that clients see. The parallelism of an edge is the number of its receiving subtasks.
 func edgeIDs(edges []EdgeView, parallelism func(EdgeView) uint32) (out []*holdfastv1.EdgeId) {
 	for _, e := range edges {
 		out = append(out, &holdfastv1.EdgeId{

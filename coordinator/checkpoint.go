@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applyBegin begins a checkpoint. The id is taken here, never proposed, so that
-// ids rise and are used once whoever leads (invariant 3).
+// applyBegin begins a checkpoint. The state machine chooses the id, not the proposer, so ids increase and are never reused,
+// whichever node leads (invariant 3).
 func (m *Machine) applyBegin(index uint64, c *internalv1.BeginCheckpoint) *internalv1.CommandResult {
 	key := requestKey(beginName(c), c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -41,7 +41,7 @@ func (m *Machine) applyBegin(index uint64, c *internalv1.BeginCheckpoint) *inter
 	return res
 }
 
-// begin begins a checkpoint, in which subtasks that have finished take part at once, and those that others go on without.
+// begin begins a checkpoint. Finished subtasks, and absent subtasks that have a stand-in, are acknowledged immediately.
 func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint, directory string) uint64 {
 	absent := m.absentFrom(j, c)
 	id := m.beginPending(j, &holdfastv1.Checkpoint{Trigger: c.Trigger, TriggeredMs: c.TimeMs, Kind: c.Kind, Then: c.Then, SavepointDirectory: directory})
@@ -75,7 +75,7 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 	case !CheckpointsEnabled(j) && !m.cutsWithout(c):
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINTS_DISABLED,
 			fmt.Sprintf("job %q runs without checkpoints; enable them in the program (EnableCheckpointing)", j.Spec.Name))
-	case j.Pending != nil: // each has an outcome (invariant 3)
+	case j.Pending != nil: // every checkpoint must get an outcome (invariant 3)
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING,
 			fmt.Sprintf("checkpoint %d of job %q is pending; one runs at a time", j.Pending.Id, j.Spec.Name),
 			"checkpoint", fmt.Sprint(j.Pending.Id), "job_id", j.JobId)
@@ -91,9 +91,8 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 	return nil
 }
 
-// ack takes the contribution of one subtask to the pending checkpoint: the
-// state of this moment is its version n, and its handles are its operator state. The first
-// ack stands.
+// ack records a subtask's contribution to the pending checkpoint. Its current keyed state becomes its state in that checkpoint, and
+// the handles hold its operator state. Only the first ack counts.
 func (m *Machine) ack(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 	p := ref.Job.Pending
 	if HasAcked(p, ref.Subtask.Id) {
@@ -105,7 +104,7 @@ func (m *Machine) ack(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 	m.addAck(ref, a)
 }
 
-// ackFinished lets the end of a subtask stand for it in the pending checkpoint.
+// ackFinished uses the final state of a finished subtask as its part of the pending checkpoint.
 func (m *Machine) ackFinished(ref SubtaskRef, timeMs int64) {
 	last := ackOf(completedCheckpoint(ref.Job), ref.Subtask.Id)
 	a := &holdfastv1.SubtaskAck{
@@ -121,8 +120,7 @@ func (m *Machine) ackFinished(ref SubtaskRef, timeMs int64) {
 	}
 }
 
-// addAck adds what a subtask contributed to the pending checkpoint. The last one
-// completes it, or the last output.
+// addAck adds a subtask's contribution to the pending checkpoint. The checkpoint completes with the last ack of state or output.
 func (m *Machine) addAck(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 	p := ref.Job.Pending
 	a.SubtaskId, a.OperatorUid, a.SubtaskIndex, a.FencingToken = ref.Subtask.Id, ref.Vertex.OperatorUid, ref.Subtask.Index, ref.Subtask.FencingToken
@@ -138,9 +136,8 @@ func (m *Machine) addAck(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
 	m.completeIfDue(ref.Job, a.AckedMs)
 }
 
-// completeIfDue completes the pending checkpoint when every subtask has acked it, and
-// every one with a sink of the guarantee EXACTLY_ONCE its output too. One that has finished
-// has no output after its last completed checkpoint (protocol 12.5).
+// completeIfDue completes the pending checkpoint once every subtask has acked its state, and every subtask with an EXACTLY_ONCE
+// sink has also acked its output. A finished subtask has no output after its last completed checkpoint (protocol 12.5).
 func (m *Machine) completeIfDue(j jobState, timeMs int64) {
 	if j.Pending == nil || len(j.Pending.Acks) < CountSubtasks(j) {
 		return
@@ -204,10 +201,9 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 	}
 }
 
-// applyAbort gives a checkpoint up, and counts it: more failures in a row than
-// the job tolerates restart it from the newest completed one. As in Flink only
-// this counts; a checkpoint that ended with an attempt or with its job does not,
-// nor one that waits for a subtask which is gone.
+// applyAbort aborts a checkpoint and counts it as failed. After more consecutive failures than the job tolerates, the job restarts
+// from its newest completed checkpoint. As in Flink, other aborts do not count: a checkpoint that ended together with an attempt or
+// the job, or that waited for a lost subtask.
 func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil || j.Pending == nil || j.Pending.Id != c.CheckpointId {
@@ -216,15 +212,16 @@ func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *inter
 	waited, cut := silentlyEnded(j), IsCut(j.Pending)
 	m.abortPending(j, c.Reason, c.TimeMs)
 	if c.Reason.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT {
-		m.failTrial(j, false) // a version that hangs does not fail otherwise
+		m.failTrial(j, false) // nothing else would fail a new version that hangs
 	}
 	if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || cut || !CheckpointsEnabled(j) {
-		// It expired because a subtask is gone, which is no failure of checkpoints; nor is a cut for something else.
+		// A checkpoint that expired because a subtask is lost does not count as failed. Nor does a checkpoint taken for a special
+		// purpose.
 		return &internalv1.CommandResult{}
 	}
 	j.FailedInARow++
 	if failed := j.FailedInARow; failed > j.Spec.Checkpoint.TolerableFailedCheckpoints {
-		// As in Flink the restarted job may fail as many again.
+		// As in Flink, the count of failures starts again after the restart.
 		j.FailedInARow = 0
 		for _, ref := range waited {
 			m.countEnd(ref, end{timeMs: c.TimeMs})
@@ -245,7 +242,7 @@ func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *inter
 	return &internalv1.CommandResult{}
 }
 
-// abortPending decides the pending checkpoint, if there is one, as aborted.
+// abortPending marks the pending checkpoint as aborted, if there is one.
 func (m *Machine) abortPending(j jobState, reason *holdfastv1.Error, timeMs int64) {
 	p := j.Pending
 	if p == nil {
@@ -277,9 +274,8 @@ func (m *Machine) dropVersion(j jobState, id uint64) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { m.keyed.DropVersion(st.Id, id) })
 }
 
-// trimHistory forgets the oldest decided checkpoints that are not retained. Savepoints
-// are counted by themselves: one is let go when it is written, after many newer
-// checkpoints perhaps, and whoever waits for it has yet to be told.
+// trimHistory forgets the oldest decided checkpoints that are not retained. Savepoints are counted separately: a savepoint may be
+// written many checkpoints later, and the client that waits for it must still be able to read the result.
 func trimHistory(j jobState) {
 	savepoints := 0
 	for _, c := range j.History {
@@ -335,14 +331,14 @@ func remembered(j jobState, id uint64) *holdfastv1.Checkpoint {
 // CheckpointsEnabled reports whether a job takes periodic checkpoints.
 func CheckpointsEnabled(j jobState) bool { return j.Spec.GetCheckpoint().GetIntervalMs() > 0 }
 
-// atLeastOnce reports whether checkpoints may count records twice; a job without checkpoints is cut for savepoints alone, and
-// exactly.
+// atLeastOnce reports whether checkpoints may count records twice. A job without periodic checkpoints takes only savepoints, and
+// those are always exact.
 func atLeastOnce(j jobState) bool {
 	return j.Spec.GetCheckpoint().GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
 }
 
-// dropOutputs forgets what was acked for a checkpoint that is aborted: the next unit has
-// it again (rule E2), perhaps of another attempt (rule E3).
+// dropOutputs forgets the output that was acked for an aborted checkpoint. The next unit of output contains it again (rule E2),
+// possibly from another attempt (rule E3).
 func dropOutputs(j jobState) {
 	for _, o := range j.AckedOutputs {
 		j.OutputInlineBytes -= outputInline(o.Outputs)

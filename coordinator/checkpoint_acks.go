@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// judgeHost judges what the host of a subtask's working state says by its token
-// alone: the order of its frames is the stream's. nil says that it may.
+// judgeHost validates the fencing token in a command from a subtask's state host, and returns nil if the command may be applied.
+// The stream, not the log, checks the order of frames.
 func (m *Machine) judgeHost(ref SubtaskRef, token uint64) *internalv1.CommandResult {
 	switch {
 	case ref.Subtask == nil:
@@ -23,8 +23,8 @@ func (m *Machine) judgeHost(ref SubtaskRef, token uint64) *internalv1.CommandRes
 	return nil
 }
 
-// judgeAck is judgeHost for what belongs to a checkpoint: it must wait for this
-// subtask. An ack that stands already is answered as it was.
+// judgeAck is like judgeHost for a command that belongs to a checkpoint, which must be waiting for this subtask. A repeated ack
+// gets the same answer as the first.
 func (m *Machine) judgeAck(ref SubtaskRef, command string, token, checkpoint uint64) *internalv1.CommandResult {
 	if r := m.judgeHost(ref, token); r != nil {
 		return r
@@ -39,7 +39,7 @@ func (m *Machine) judgeAck(ref SubtaskRef, command string, token, checkpoint uin
 	return nil
 }
 
-// applyAckPart keeps handles that do not fit into an ack until that comes.
+// applyAckPart stores handles that do not fit into an ack, until the ack arrives.
 func (m *Machine) applyAckPart(c *internalv1.AckPart) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if c.CheckpointId == 0 {
@@ -102,7 +102,7 @@ func dropParts(j jobState, which func(*internalv1.AckParts) bool) {
 	})
 }
 
-// takeHandles puts the parts and the handles of an ack together and judges them.
+// takeHandles joins the handles of an ack with those sent ahead in parts, and validates them.
 func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, last []*holdfastv1.StateHandle, base uint64, runs []*internalv1.HandleRun) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
 	p := partsOf(ref.Job, ref.Subtask.Id, checkpoint)
 	if p.GetParts() != parts {
@@ -130,7 +130,7 @@ func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, l
 	return all, nil
 }
 
-// baseHandles returns what the ack of a subtask in a base named.
+// baseHandles returns the handles that a subtask acked in the base checkpoint.
 func (m *Machine) baseHandles(ref SubtaskRef, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
 	if base == 0 {
 		return nil, nil
@@ -156,8 +156,7 @@ func ackOf(c *holdfastv1.Checkpoint, subtask uint64) *holdfastv1.SubtaskAck {
 	return nil
 }
 
-// applyAckCheckpoint takes the ack of a subtask whose state is on its host. It is
-// judged once; a second one is answered as the first.
+// applyAckCheckpoint records the ack of a subtask whose state is on its host. A repeated ack gets the same answer as the first.
 func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if r := m.judgeAck(ref, "ack_checkpoint", c.FencingToken, c.CheckpointId); r != nil {
@@ -181,8 +180,8 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 	return res
 }
 
-// finishOnHost ends a subtask whose state is on its host. There is no seq: one
-// that comes again finds the subtask finished.
+// finishOnHost ends a subtask whose state is on its host. The command needs no sequence number, because a duplicate finds the
+// subtask already finished.
 func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
 	if r := m.judgeHost(ref, c.FencingToken); r != nil {
 		return r
@@ -199,15 +198,14 @@ func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finis
 		return m.answer(ref.Subtask, e)
 	}
 	for _, h := range handles {
-		// Every later checkpoint shares them.
+		// Every later checkpoint shares these files.
 		h.Shared = h.File != ""
 	}
 	ref.Subtask.FinishedHandles, ref.Subtask.FinishedBytes = handles, c.StateBytes
 	return m.finish(index, ref, c)
 }
 
-// tokenIsCurrent reports whether a frame is of the attempt that holds the subtask,
-// and of its newest stream (invariant 1).
+// tokenIsCurrent reports whether a token belongs to the newest stream of the attempt that holds the subtask (invariant 1).
 func tokenIsCurrent(st subtaskState, token uint64) bool { return token == st.FencingToken }
 
 // waitsFor reports whether a checkpoint is the pending one (invariant 3).

@@ -40,7 +40,7 @@ func sharesFiles(j jobState) bool {
 		j.Spec.Checkpoint.Storage == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
-// joinDirectory lets j, which continues from, use the directory of its restore point if that is possible.
+// joinDirectory lets the job j, which continues the job from, use the directory of its restore point if possible.
 func (m *Machine) joinDirectory(j, from jobState) {
 	origin := m.byID[j.Restore.From.GetJob()]
 	if !m.Has(feature.SharedFiles) || j.Fresh || origin == nil || !sharesFiles(j) || !sharesFiles(origin) || j.Spec.Name != origin.Spec.Name ||
@@ -78,8 +78,8 @@ func (m *Machine) subsumeSharers(j jobState) {
 	m.settleShared(j)
 }
 
-// settleShared is settleEnded for all ended jobs of a shared directory. Their retained checkpoints keep their handles in the log, because
-// the other jobs must know which files to spare.
+// settleShared is like settleEnded, but handles all ended jobs of a shared directory. Their retained checkpoints keep their handles
+// in the log, because the other jobs must know which files not to delete.
 func (m *Machine) settleShared(j jobState) {
 	all, empty := m.sharers(j), true
 	for _, x := range all {
@@ -139,7 +139,8 @@ func (view *View) inheritedOutput(j jobState, needed map[string]bool) {
 	}
 }
 
-// firstBase returns the shareable files of a job's restore point, if that is its base: it has no completed checkpoint of its own yet.
+// firstBase returns the shareable files of a job's restore point, as long as the job has no completed checkpoint of its own to use
+// as a base.
 func (view *View) firstBase(j jobState) (id uint64, handles []*holdfastv1.StateHandle) {
 	origin := view.byID[originOf(j)]
 	if origin == nil || directoryID(origin) != directoryID(j) {

@@ -10,15 +10,15 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of what one subtask names in one checkpoint.
+// Limits on the handles of one subtask in one checkpoint.
 const (
 	MaxHandles = 16384
-	// maxHandlesBefore holds until the cluster has feature.SharedFiles.
+	// maxHandlesBefore is the limit until the cluster has feature.SharedFiles.
 	maxHandlesBefore = 4096
 	// MaxInlineBytes is the most bytes that the handles of a snapshot may hold inline, as in Flink's jobmanager storage.
 	MaxInlineBytes = 5 << 20
-	// maxJobInline bounds the bytes that all checkpoints of a job have inline, so that
-	// its record fits a snapshot of the log; maxCheckpointInline those of one.
+	// maxJobInline limits the inline bytes of all checkpoints of a job, so that the job's record fits into a log snapshot.
+	// maxCheckpointInline limits the inline bytes of one checkpoint.
 	maxJobInline        = 768 << 20
 	maxCheckpointInline = 64 << 20
 
@@ -40,7 +40,7 @@ func FilePrefix(token, checkpoint, subtask uint64) string {
 	return fmt.Sprintf("%d-%d-%d-", token, checkpoint, subtask)
 }
 
-// parseFile reads what FilePrefix put into a name.
+// parseFile extracts the numbers that FilePrefix put into a file name.
 func parseFile(name string) (token, checkpoint, subtask uint64, ok bool) {
 	parts := strings.SplitN(name[strings.LastIndexByte(name, '/')+1:], "-", 4)
 	if len(parts) < 4 {
@@ -56,10 +56,8 @@ func parseFile(name string) (token, checkpoint, subtask uint64, ok bool) {
 	return n[0], n[1], n[2], true
 }
 
-// checkHandles judges the handles of a subtask: files that are new carry the token,
-// the checkpoint and the subtask in their names, and files that are shared are named
-// by base too, the ack of the same subtask in a checkpoint that is retained
-// (invariant 12).
+// checkHandles validates the handles of a subtask. The name of a new file must contain the token, the checkpoint and the subtask. A
+// shared file must also be listed in base, which is the same subtask's ack in a retained checkpoint (invariant 12).
 func (m *Machine) checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1.StateHandle) *holdfastv1.Error {
 	if e := m.checkSize(ref, handles); e != nil {
 		return e
@@ -114,8 +112,8 @@ func inlineBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// standingInline returns what counts whether a checkpoint is pending or not: the ends of
-// subtasks, and what has come of them in parts.
+// standingInline returns the inline bytes that count towards every checkpoint: the final states of subtasks, including the parts
+// received so far.
 func standingInline(j jobState) (n uint64) {
 	for _, p := range j.AckParts {
 		n += inlineBytes(p.Handles)
@@ -124,8 +122,8 @@ func standingInline(j jobState) (n uint64) {
 	return n
 }
 
-// inlineTotal returns what a job has inline of the pending checkpoint and of what stands in
-// every one. It is counted only while one is pending: acks are many then, and ends few.
+// inlineTotal returns the inline bytes of a job's pending checkpoint, including the final states of subtasks. The total is cached
+// only while a checkpoint is pending, because acks are frequent and finishing subtasks are rare.
 func inlineTotal(j jobState) uint64 {
 	if j.Pending == nil {
 		return standingInline(j)
@@ -139,7 +137,7 @@ func countInline(j jobState, handles []*holdfastv1.StateHandle) {
 	}
 }
 
-// inlineLimit bounds what one checkpoint of a job has inline.
+// inlineLimit returns the maximum number of inline bytes in one checkpoint of a job.
 func inlineLimit(j jobState) uint64 {
 	return uint64(min(maxCheckpointInline, maxJobInline/(int(j.Spec.Checkpoint.NumRetained)+MaxSavepoints+1)))
 }
@@ -156,7 +154,7 @@ func checkTotal(j jobState, handles []*holdfastv1.StateHandle) *holdfastv1.Error
 			total, limit, j.Spec.Checkpoint.NumRetained), "bytes", fmt.Sprint(total), "limit", fmt.Sprint(limit))
 }
 
-// checkNewFile tells what is wrong with the name of a file that an attempt wrote.
+// checkNewFile validates the name of a file that an attempt wrote, and describes the problem if there is one.
 func checkNewFile(name string, checkpoint uint64, prefix string) string {
 	last, ok := strings.CutPrefix(name, SharedDir)
 	if !ok && checkpoint != 0 {
@@ -177,7 +175,7 @@ func notInNames(c rune) bool {
 	return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("._=@+-", c)
 }
 
-// fileKey is what two handles of the same file have in common.
+// fileKey identifies a file. Two handles of the same file have the same key.
 type fileKey struct {
 	name, hash string
 	size       uint64
@@ -196,8 +194,8 @@ func sharedFiles(handles []*holdfastv1.StateHandle) map[fileKey]bool {
 	return set
 }
 
-// joinHandles adds handles after those that came before, which stay as they are. A
-// large inline handle goes on in the first one of the next part.
+// joinHandles appends more to have, without changing the existing handles. A large inline handle may be continued by the first
+// handle of the next part.
 func joinHandles(have, more []*holdfastv1.StateHandle) []*holdfastv1.StateHandle {
 	if len(have) == 0 || len(more) == 0 {
 		return append(slices.Clip(have), more...)
@@ -208,14 +206,14 @@ func joinHandles(have, more []*holdfastv1.StateHandle) []*holdfastv1.StateHandle
 	}
 	joined := &holdfastv1.StateHandle{
 		Name: last.Name, Format: last.Format, Size: last.Size, Sha256: last.Sha256, Shared: last.Shared,
-		// The handle before goes on to see its own bytes only.
+		// The previous handle still sees only its own bytes.
 		Inline: append(last.Inline, next.Inline...),
 	}
 	return append(append(slices.Clip(have[:len(have)-1]), joined), more[1:]...)
 }
 
-// namedBy reports whether the ack of a base names a file that a new ack wants to
-// share with it: only then it is there, and stays (invariant 12).
+// namedBy reports whether the base checkpoint lists a file that a new ack wants to share. Only such a file is sure to exist and to
+// be kept (invariant 12).
 func namedBy(base map[fileKey]bool, h *holdfastv1.StateHandle) bool {
 	return base[keyOfFile(h)]
 }

@@ -18,7 +18,8 @@ const InFlightFormat = "in-flight"
 // InFlightNoLimit is the value of PendingView.InFlight for a job that can write its parts to files.
 const InFlightNoLimit = math.MaxInt
 
-// maxInFlightInLog is what the entry of the memory backend that acks has room for, together with the operator state.
+// maxInFlightInLog is how many bytes of in-flight records and operator state fit into the log entry that acks a checkpoint of the
+// memory backend.
 const maxInFlightInLog = 224 << 10
 
 // InFlightPart returns the part of a subtask's snapshot that holds its in-flight records, or nil.
@@ -31,8 +32,9 @@ func InlineInFlight(packed []byte) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: InFlightFormat, Format: InFlightFormat, Size: uint64(len(packed)), Inline: packed}
 }
 
-// inFlightLimit returns how many bytes may be on their way to a subtask at its cut of the pending checkpoint; 0: it is aligned, so that a
-// savepoint, and what another version begins from, has state alone.
+// inFlightLimit returns how many bytes of in-flight records a subtask may store in the pending checkpoint. 0 means that the
+// checkpoint is aligned. Savepoints, and checkpoints from which another version starts, are aligned so that they contain only
+// state.
 func (view *View) inFlightLimit(ref SubtaskRef) int {
 	j, p := ref.Job, ref.Job.Pending
 	aligned := IsCut(p) && !view.goesOnInFlight(j) || !IsCut(p) && stops(p)
@@ -51,9 +53,9 @@ func (view *View) inFlightLimit(ref SubtaskRef) int {
 	return InFlightNoLimit
 }
 
-// goesOnInFlight reports whether what is on its way at the cut of a job can go on in the one that takes over: the same program reads it,
-// on the same edges. With event time it does not: all subtasks have come equally far at an aligned cut, so that none fires again what
-// another one has.
+// goesOnInFlight reports whether the job that takes over can process the in-flight records of j, which requires the same program
+// and the same edges. Jobs with event time cannot: they need an aligned checkpoint, where all subtasks have the same watermark, so
+// that no subtask fires a timer that another has fired.
 func (view *View) goesOnInFlight(j jobState) bool {
 	next := view.CandidateOf(j)
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, view.ClusterVersion())) == 0
@@ -80,10 +82,10 @@ func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (
 	return 0, "", false
 }
 
-// Where a job has an operator in one chain with its input, records that were in flight between the two have no edge. Then that
-// operator begins a chain of its own, for as long as the job has this parallelism.
+// If a restored job chains an operator to its input, there is no edge for the records that were in flight between the two. The
+// operator then starts a new chain, for as long as the job keeps this parallelism.
 
-// lostEdges returns the operators of a specification to which vertices of an earlier job have an edge, and its own vertices have not.
+// lostEdges returns the operators that had an incoming edge in the earlier job's vertices, but have none in the new vertices.
 func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, version uint32) (uids []string) {
 	for _, v := range earlier {
 		for _, e := range v.Inputs {
@@ -106,7 +108,7 @@ func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, versio
 	return uids
 }
 
-// withChains returns a specification in which these operators begin chains, nil if it cannot be.
+// withChains returns a specification in which the given operators start new chains, or nil if that is impossible.
 func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
@@ -129,7 +131,8 @@ func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, v
 	}
 }
 
-// keepFlyingEdges gives a job of which nothing was assigned yet the edges on which records are in flight in what it begins from.
+// keepFlyingEdges adds to a job the edges that have in-flight records in its restore point. No subtask of the job may have been
+// assigned yet.
 func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	from := m.byID[r.GetFrom().GetJob()]
 	if from == nil || r.CheckpointId == 0 {

@@ -13,7 +13,7 @@ import (
 func (view *View) Orphans(jobID string, files []string) []string {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
-		return nil // what is kept is in the metadata, and not remembered here
+		return nil // only the metadata files list what an ended job keeps
 	}
 	spared := view.sparedFiles(j)
 	var out []string
@@ -48,7 +48,7 @@ func (view *View) sparedFiles(j jobState) func(file string) bool {
 	}
 }
 
-// settled reports whether no future ack, pack or manifest of j can name a file that none names now.
+// settled reports whether a file that is unreferenced now can never be referenced by a future ack, pack or manifest of j.
 func (view *View) settled(j jobState, file string) bool {
 	if !strings.HasPrefix(file, SharedDir) {
 		n, ok := checkpointOf(file)
@@ -61,7 +61,7 @@ func (view *View) settled(j jobState, file string) bool {
 	case checkpoint != 0:
 		return decided(j, checkpoint) && !packMayCome(j, file)
 	case st == nil:
-		return j.SharedDirectoryId != "" && subtask < view.nextSubtaskID // of a forgotten generation
+		return j.SharedDirectoryId != "" && subtask < view.nextSubtaskID // the file belongs to a forgotten generation
 	default:
 		return token < st.FencingToken || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 	}
@@ -88,16 +88,16 @@ func (view *View) OrphansOfEnded(jobID string, files []string, named map[string]
 	return out
 }
 
-// keepsDirectory reports whether a job has ended and keeps checkpoints, all with their
-// manifests, and nothing of it is still to be written or deleted.
+// keepsDirectory reports whether a job has ended and retains checkpoints, all of their manifests are written, and no file remains
+// to be written or deleted.
 func (view *View) keepsDirectory(j jobState) bool {
 	return retainsForUser(j) && !outstanding(j) && !view.directoryInUse(j)
 }
 
-// decided reports whether nothing is written for a checkpoint any more.
+// decided reports whether a checkpoint has completed or been aborted, so that no more files are written for it.
 func decided(j jobState, id uint64) bool { return id < j.NextCheckpointId && id != j.Pending.GetId() }
 
-// checkpointOf reads the checkpoint in whose directory a file is.
+// checkpointOf returns the id of the checkpoint whose directory contains a file.
 func checkpointOf(file string) (id uint64, ok bool) {
 	dir, _, _ := strings.Cut(file, "/")
 	id, err := strconv.ParseUint(strings.TrimPrefix(dir, "chk-"), 10, 64)
@@ -107,12 +107,11 @@ func checkpointOf(file string) (id uint64, ok bool) {
 // JobDirectory is where a job keeps its checkpoints.
 type JobDirectory struct {
 	JobID string
-	// Directory is that of the job's specification; DirectoryID names the job's directory below it.
+	// Directory is the checkpoint directory in the job's specification. DirectoryID names the job's subdirectory.
 	Directory, DirectoryID string
-	// TimeoutMs is how long a checkpoint may take: files that are younger may be of an
-	// upload that goes on.
+	// TimeoutMs is the checkpoint timeout. Files younger than this may belong to an upload in progress.
 	TimeoutMs uint64
-	// Kept are the checkpoints of a job that has ended; nil: the job goes on.
+	// Kept lists the retained checkpoints of an ended job. It is nil if the job has not ended.
 	Kept []uint64
 }
 

@@ -10,12 +10,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// subsume lets go of the completed checkpoints beyond the retained number, the
-// oldest first. The snapshot that a job claimed is the oldest of all.
+// subsume releases the completed checkpoints beyond the retained number, oldest first. A snapshot that the job claimed counts as
+// the oldest.
 func (m *Machine) subsume(j jobState) {
 	retained, most := uint32(0), j.Spec.Checkpoint.NumRetained
 	if allFinished(j) || IsCut(completedCheckpoint(j)) || stands(j) {
-		most = max(most, 1) // also without checkpoints: see completeEnd, and saveAsItIs
+		most = max(most, 1) // even if the job takes no checkpoints: see completeEnd and saveAsItIs
 	}
 	for i := len(j.History) - 1; i >= 0; i-- {
 		c := j.History[i]
@@ -37,8 +37,8 @@ func pinned(c *holdfastv1.Checkpoint) bool {
 	return c.Retained && c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT && c.SavepointPath == "" && c.ExportError == nil
 }
 
-// release gives up the state of a checkpoint: that of the log at once, files by an
-// entry of their own that says they are gone.
+// release frees the state of a checkpoint. State in the log is dropped immediately. Files are listed for deletion, and a later log
+// entry confirms it.
 func (m *Machine) release(j jobState, c *holdfastv1.Checkpoint) {
 	m.endRetention(j, c)
 	if j.Spec.Checkpoint.Directory != "" {
@@ -49,8 +49,7 @@ func (m *Machine) release(j jobState, c *holdfastv1.Checkpoint) {
 	c.ExternalPath = ""
 }
 
-// addDeletions decides the deletion of what a checkpoint had for itself: its
-// directory, and the shared files that nothing else needs.
+// addDeletions lists the files of a checkpoint for deletion: its own directory, and the shared files that nothing else needs.
 func addDeletions(j jobState, c *holdfastv1.Checkpoint, needed map[string]bool) {
 	l := newDeletionList(j)
 	for _, a := range c.Acks {
@@ -63,8 +62,8 @@ func addDeletions(j jobState, c *holdfastv1.Checkpoint, needed map[string]bool) 
 	l.add(CheckpointDir(c.Id))
 }
 
-// deletionList adds to what is to be deleted of a job. The list may be long, and so
-// may be what one checkpoint adds: each file is looked up in a set.
+// deletionList appends to a job's list of files to delete. It finds duplicates with a set, because the list and each addition may
+// be long.
 type deletionList struct {
 	j    jobState
 	have map[string]bool
@@ -78,7 +77,7 @@ func newDeletionList(j jobState) *deletionList {
 	return l
 }
 
-// add adds a file after the others, once.
+// add appends a file unless it is already listed.
 func (l *deletionList) add(file string) {
 	if len(l.j.Deletions) < MaxDeletions && !l.have[file] {
 		l.have[file] = true
@@ -86,8 +85,8 @@ func (l *deletionList) add(file string) {
 	}
 }
 
-// neededFiles adds the files that retained checkpoints and finished subtasks name, and output
-// that is not published or whose unit a manifest names. What acks of the pending one share is among them: its base is retained.
+// neededFiles adds to needed the files of retained checkpoints and finished subtasks, of unpublished output, and of output that a
+// manifest lists. This includes the files that the pending checkpoint shares, because its base is retained.
 func neededFiles(j jobState, needed map[string]bool) {
 	add := func(hs []*holdfastv1.StateHandle) {
 		for _, h := range hs {
@@ -108,14 +107,14 @@ func neededFiles(j jobState, needed map[string]bool) {
 	outputFiles(j, needed)
 }
 
-// dropHandles leaves of a checkpoint what people look at.
+// dropHandles removes the handles from a checkpoint and keeps only its statistics.
 func dropHandles(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
 		a.Handles = nil
 	}
 }
 
-// applyFilesDeleted takes files off the list of what is to be deleted.
+// applyFilesDeleted removes deleted files from the job's list of files to delete.
 func (m *Machine) applyFilesDeleted(c *internalv1.FilesDeleted) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil {
@@ -139,8 +138,8 @@ func (m *Machine) applyFilesDeleted(c *internalv1.FilesDeleted) *internalv1.Comm
 	return &internalv1.CommandResult{}
 }
 
-// keepsCheckpoints reports whether the checkpoints of a job that has ended stay, as
-// Flink's retention has it: never those of a job that came to its own end.
+// keepsCheckpoints reports whether the checkpoints of an ended job are retained. As in Flink, a job that finished normally never
+// retains them.
 func keepsCheckpoints(j jobState) bool {
 	if j.CheckpointsSubsumed {
 		return false
@@ -154,8 +153,8 @@ func keepsCheckpoints(j jobState) bool {
 	return false
 }
 
-// settleEnded decides what of a job that has ended goes, and again whenever
-// something of it was written: what a person was promised is written first.
+// settleEnded decides which files of an ended job to delete. It runs again after each manifest or savepoint is written, because
+// files promised to the user must be written before anything is deleted.
 func (m *Machine) settleEnded(j jobState) {
 	if j.SharedDirectoryId != "" {
 		m.settleShared(j)
@@ -207,21 +206,19 @@ func (view *View) directoryGoes(j jobState) bool {
 	return j.DeleteDirectory || (outputWaits(j) || view.stateNeeded(j)) && (!keepsCheckpoints(j) || len(kept(j)) == 0)
 }
 
-// outstanding reports whether files of a job are still to be written or deleted, or output
-// of it is still to be published.
+// outstanding reports whether a job still has files to write or delete, or output to publish.
 func outstanding(j jobState) bool {
 	return outputWaits(j) || j.DeleteDirectory || j.DeleteRestored || j.DeleteTopics || len(j.Deletions) > 0 ||
 		slices.ContainsFunc(j.History, func(c *holdfastv1.Checkpoint) bool { return pinned(c) || metadataDue(j, c) })
 }
 
-// trimEnded forgets the oldest ended jobs beyond the bound, but none whose output is still
-// to be published: it would be lost.
+// trimEnded forgets the oldest ended jobs beyond the limit. It keeps jobs with unpublished output, which would otherwise be lost.
 func (m *Machine) trimEnded() {
 	all, settled := 0, 0
 	origins := map[string]bool{}
 	for _, j := range m.jobs {
 		origins[originOf(j)] = true
-		if !Ended(j.Status) { // by its earlier generations a program that starts again is known
+		if !Ended(j.Status) { // a restarted program is recognized by its earlier generations
 			for i, before := 0, m.byID[j.ReplacesJobId]; i < MaxGenerations && before != nil; i++ {
 				origins[before.JobId] = true
 				before = m.byID[before.ReplacesJobId]
@@ -229,7 +226,7 @@ func (m *Machine) trimEnded() {
 		}
 	}
 	forgettable := func(j jobState) bool {
-		protects := j.SharedDirectoryId != "" && retainsForUser(j) && len(m.sharers(j)) > 1 // else the others would delete its files
+		protects := j.SharedDirectoryId != "" && retainsForUser(j) && len(m.sharers(j)) > 1 // otherwise the other jobs would delete its files
 		return Ended(j.Status) && !outputWaits(j) && !j.StateKept && !origins[j.JobId] && !protects
 	}
 	for _, j := range m.jobs {
@@ -270,8 +267,7 @@ func (m *Machine) forget(j jobState) {
 	}
 }
 
-// endRetention ends the retention of a completed checkpoint whose place newer ones
-// have taken: with it goes the state that it kept in the log.
+// endRetention stops retaining a completed checkpoint that newer ones have replaced, and drops the state that it kept in the log.
 func (m *Machine) endRetention(j jobState, c *holdfastv1.Checkpoint) {
 	c.Retained = false
 	m.dropVersion(j, c.Id)

@@ -6,8 +6,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask without a process begins again from the newest completed checkpoint. So its part of that one can stand for it in those
-// that the rest of the job makes meanwhile: no record moves between regions, and within one all are gone.
+// A subtask without a process restarts from the newest completed checkpoint. Its part of that checkpoint can therefore stand in for
+// it in the checkpoints that the rest of the job takes meanwhile. This is consistent because no record moves between regions, and
+// the subtasks of a region are lost together.
 
 // StandIns returns, by subtask id, the earlier snapshot parts that stand in for subtasks without a process. It returns none if the other
 // subtasks cannot take a checkpoint without those.
@@ -42,7 +43,7 @@ func StandIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	return out
 }
 
-// absentFrom returns the stand-ins of a checkpoint, by the ids of their subtasks. Only periodic ones do without a process.
+// absentFrom returns the stand-ins of a checkpoint, by subtask id. Only periodic checkpoints may use stand-ins.
 func (m *Machine) absentFrom(j jobState, c *internalv1.BeginCheckpoint) map[uint64]*holdfastv1.SubtaskAck {
 	if c.Trigger != holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC {
 		return nil
@@ -50,8 +51,8 @@ func (m *Machine) absentFrom(j jobState, c *internalv1.BeginCheckpoint) map[uint
 	return StandIns(j, m.ClusterVersion())
 }
 
-// ackAbsent lets a part of the newest completed checkpoint stand for a subtask in the pending one. Its attempt cannot be resumed
-// after that.
+// ackAbsent uses an absent subtask's part of the newest completed checkpoint as its part of the pending checkpoint. The subtask's
+// attempt cannot be resumed afterwards.
 func (m *Machine) ackAbsent(index uint64, ref SubtaskRef, part *holdfastv1.SubtaskAck, timeMs int64) {
 	j, st := ref.Job, ref.Subtask
 	if st.InstanceId != "" {
@@ -73,7 +74,7 @@ func (m *Machine) ackAbsent(index uint64, ref SubtaskRef, part *holdfastv1.Subta
 	st.FlushedBytes = 0
 }
 
-// eventTimeOf returns how far event time had come at an earlier cut, without the durations of that checkpoint.
+// eventTimeOf returns the event times of an earlier checkpoint, without its durations.
 func (m *Machine) eventTimeOf(t *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.SubtaskCheckpointTimes {
 	if !m.Has(feature.DataTime) || t == nil || t.WatermarkMs == nil {
 		return nil

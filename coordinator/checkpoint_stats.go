@@ -18,7 +18,7 @@ func summarize(j jobState, c *holdfastv1.Checkpoint) {
 		state += a.StateBytes
 		flushed += a.FlushedBytes
 	}
-	// The clocks of the trigger and of the last ack may be those of two nodes.
+	// The trigger and the last ack may have been timed on different nodes.
 	addStat(j.Summary.EndToEndMs, uint64(max(c.EndedMs-c.TriggeredMs, 0)))
 	addStat(j.Summary.StateBytes, state)
 	addStat(j.Summary.FlushedBytes, flushed)
@@ -55,7 +55,7 @@ func missingAcks(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.Subtas
 	return out
 }
 
-// exceptionClass maps what a client says of its failure.
+// exceptionClass converts the failure class that a client reports to an exception class.
 func exceptionClass(c holdfastv1.FailureClass) holdfastv1.ExceptionClass {
 	switch c {
 	case holdfastv1.FailureClass_FAILURE_CLASS_USER:

@@ -24,14 +24,14 @@ func invalid(field, message string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC, message, "field", field)
 }
 
-// notApplied is Failure for what may be sent again.
+// notApplied is like Failure, but for a request that may be sent again.
 func notApplied(reason holdfastv1.ErrorReason, message string, kv ...string) *holdfastv1.Error {
 	e := Failure(reason, message, kv...)
 	e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 	return e
 }
 
-// maxQuoted is above every name that a job, an operator or a state can have.
+// maxQuoted is longer than any valid name of a job, an operator or a state.
 const maxQuoted = 128
 
 // Quote quotes a client's text for a message, and shortens it if it is long.
@@ -42,7 +42,7 @@ func Quote(s string) string {
 	return strconv.Quote(strings.ToValidUTF8(s[:maxQuoted], "")) + "..."
 }
 
-// jobGone answers frames of a subtask that is forgotten.
+// jobGone returns the error for frames of a subtask that the machine has forgotten.
 func jobGone() *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "the subtask's job has ended", "token", "0", "attempt", "0")
 }

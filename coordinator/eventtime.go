@@ -98,8 +98,8 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	return out
 }
 
-// restoredTimes returns the least times that the operators of a chain had. If the chain gets the output of timers, and those were still
-// due, it begins where they have left it.
+// restoredTimes returns the earliest restored times among the operators of a chain. If the chain receives the output of timers that
+// were still due, it starts from the time that this output had reached.
 func restoredTimes(r *internalv1.Restore, chain []string, afterTimers bool) (watermark, data int64) {
 	watermark, data = math.MaxInt64, math.MaxInt64
 	for _, uid := range chain {
@@ -235,7 +235,7 @@ func hasTimers(o *holdfastv1.Operator) bool {
 	return slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS })
 }
 
-// continuedTimes are those of the operators of a job in a checkpoint of it.
+// continuedTimes returns the event times of a job's operators in one of its checkpoints.
 func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out []*internalv1.RestoredTime) {
 	for _, v := range j.Vertices {
 		if least := LeastWatermark(c, v.OperatorUid); least != nil {
@@ -251,7 +251,8 @@ func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out [
 	return out
 }
 
-// forgetTime lets time begin anew after a checkpoint: its source was moved, and what is read again would be late.
+// forgetTime clears the event times of a checkpoint whose source was moved. Otherwise the records that are read again would be
+// late.
 func forgetTime(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
 		if a.Times != nil && (a.Times.WatermarkMs != nil || a.Times.PassedWatermarkMs != nil) {
@@ -269,9 +270,9 @@ func (view *View) FollowsSinks(jobID string) bool {
 
 // SinkTime is the event time up to which one subtask of a sink has written.
 type SinkTime struct {
-	// Ms is math.MinInt64 where nothing is known, and math.MaxInt64 at the end.
+	// Ms is math.MinInt64 if the time is unknown, and math.MaxInt64 after the end of the input.
 	Ms int64
-	// DataMs is data time; nil: it equals Ms.
+	// DataMs is the data time, or nil if it equals Ms.
 	DataMs                *int64
 	Idle, Settled, Vacant bool
 }
@@ -306,7 +307,8 @@ func (view *View) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 	return times
 }
 
-// newestWritten returns the newest completed checkpoint of whose output to a sink nothing waits to be published. all: nothing at all does.
+// newestWritten returns the newest completed checkpoint whose output to a sink is fully published. all reports whether the sink has
+// no unpublished output at all.
 func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, all bool) {
 	waits := uint64(math.MaxUint64)
 	for _, s := range j.Sinks {
@@ -410,7 +412,7 @@ func feedsNewestRows(s *holdfastv1.JobSpec, uid string) bool {
 	return false
 }
 
-// markTables sets what the inputs of a vertex have to do with tables.
+// markTables marks the inputs of a vertex that carry a table or whose senders wait for one.
 func markTables(s *holdfastv1.JobSpec, inputs []EdgeView) {
 	reads := tableReaders(s)
 	for i := 0; reads != nil && i < len(inputs); i++ {
@@ -424,7 +426,7 @@ func markTables(s *holdfastv1.JobSpec, inputs []EdgeView) {
 	}
 }
 
-// describeTime adds to an assignment how time works in its job.
+// describeTime adds the job's event-time settings to an assignment.
 func describeTime(a *holdfastv1.Assign, j jobState, v vertexState) {
 	a.StrictTime = j.Spec.StrictTime
 	a.Withdrawals = Withdraws(j.Spec)

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// closedWindows returns which windows a job has given up at a checkpoint, or had given up when it began. A version with a longer lateness
-// must not open them again: their results would have only the new records.
+// closedWindows returns which windows a job has discarded by a checkpoint, or had discarded before it started. A version with a
+// longer allowed lateness must not reopen them, because their results would contain only the new records.
 func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
 	times := continuedTimes(j, c, feature.WindowDefinitions.Version())
 	for _, o := range j.Spec.Operators {
@@ -33,7 +33,7 @@ func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.Clos
 	return out
 }
 
-// givenUpThrough returns the last millisecond of the newest window that an operator has given up.
+// givenUpThrough returns the last millisecond of the newest window that an operator has discarded.
 func givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.Operator) int64 {
 	horizon, data := restoredTimes(&internalv1.Restore{Times: times}, []string{o.Uid}, true)
 	if !o.Definition.LateOutput || o.Definition.Withdraws {
@@ -95,7 +95,8 @@ func endedThrough(j jobState, c *holdfastv1.Checkpoint, uid string) *int64 {
 	return new(slices.Max(times))
 }
 
-// reopenWindows forgets which windows a job had given up when it began: its source was moved, and what is read again would be late.
+// reopenWindows forgets which windows a job had discarded before it started. It is called when a source is moved, since the records
+// that are read again would otherwise be late.
 func reopenWindows(j jobState) {
 	if len(j.Restore.GetClosedWindows()) > 0 {
 		j.Restore = proto.CloneOf(j.Restore)
@@ -125,7 +126,7 @@ func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
 	takes, consumed, refused := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, o := range slices.Backward(s.Operators) {
 		if o.Sink != nil && strings.HasSuffix(o.Uid, deadLetterSuffix) {
-			continue // it takes no results of its input
+			continue // the operator does not consume the results of its input
 		}
 		passesOn := consumed[o.Uid] && !refused[o.Uid]
 		switch d := o.Definition; {
@@ -144,8 +145,8 @@ func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
 	return takes
 }
 
-// keptAtEnd returns the highest watermark with which a subtask of a chain has kept its windows at the end of the input, or nil. all reports
-// whether every subtask that has a time had come to that end.
+// keptAtEnd returns the highest watermark with which a subtask of a chain has kept its windows at the end of the input, or nil. all
+// reports whether every subtask with a watermark had reached the end of its input.
 func keptAtEnd(c *holdfastv1.Checkpoint, head string) (watermark *int64, all bool) {
 	all = true
 	for _, a := range c.GetAcks() {
@@ -161,7 +162,7 @@ func keptAtEnd(c *holdfastv1.Checkpoint, head string) (watermark *int64, all boo
 	return watermark, all
 }
 
-// timesOfFinished returns what later checkpoints have of the times at which a subtask has finished, or nil.
+// timesOfFinished returns the event times that later checkpoints record for a finished subtask, or nil.
 func timesOfFinished(last *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.SubtaskCheckpointTimes {
 	if last == nil || last.EndedThroughMs == nil {
 		return nil

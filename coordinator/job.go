@@ -13,16 +13,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applySubmit makes a job or joins the running one (architecture, the life of
-// a job). The content is its own request id: the same submission again joins.
+// applySubmit creates a job, or joins the running job of that name (see the life of a job in docs/architecture.md). It needs no
+// request id, because a repeated submission simply joins the job.
 func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1.CommandResult {
 	spec, err := m.specOf(c)
 	if err != nil {
 		return refusal(err)
 	}
 	if made := m.byID[c.JobId]; made != nil && made.Spec.Name == spec.Name && made.SubmissionId == c.SubmissionId {
-		// The same entry again, whose first answer was lost. Whatever became of its
-		// job since, and of others of the name, it did not join them.
+		// This is a retry of an entry whose answer was lost. It gets the job that it created, whatever has happened to that job
+		// since.
 		return &internalv1.CommandResult{JobId: made.JobId}
 	}
 	if r := m.judgeName(c, spec); r != nil {
@@ -69,7 +69,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	return m.add(j)
 }
 
-// submitNext makes a candidate of a submission under the name of a job that is alive.
+// submitNext turns a submission into a candidate, because a live job already has its name.
 func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
 	if c.NoTakeOver != nil && m.Has(feature.AccessRules) {
 		return refusal(c.NoTakeOver)
@@ -80,16 +80,16 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 	}
 	j.Release, j.Difference, j.Rescales = c.Release, c.Difference, m.rescales(c, cur, spec)
 	if !j.Rescales {
-		// A savepoint that the program names was for the first generation.
+		// A savepoint that the program names applied only to the first generation.
 		was := m.earlierVersion(cur, spec, c.Release)
-		j.Fresh = c.Fresh && was == nil // its environment goes on to say so
+		j.Fresh = c.Fresh && was == nil // the program's environment keeps asking for a fresh start
 		j.StandsIn = was != nil && m.standsIn(cur, was)
 	}
 	m.makeCandidate(index, j, cur, c.TimeMs)
 	return m.add(j)
 }
 
-// submitted returns a new job that a program has submitted, with the overrides of the one before it, if that is not nil.
+// submitted returns the new job for a submission. It inherits the parallelism overrides of the previous job, if there is one.
 func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, before jobState) jobState {
 	if !m.Has(feature.LiveRescale) {
 		return m.newJob(c, spec)
@@ -101,7 +101,7 @@ func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, b
 	return j
 }
 
-// newJob returns a job as it is submitted, from empty state.
+// newJob returns a newly submitted job with empty state.
 func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobState {
 	owner := ""
 	if m.Has(feature.Quotas) {
@@ -114,13 +114,13 @@ func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobS
 	}
 }
 
-// add takes a new job into the state.
+// add adds a new job to the state.
 func (m *Machine) add(j jobState) *internalv1.CommandResult {
 	makeSinks(j)
 	m.numberSubtasks(j)
 	for _, v := range j.Vertices {
 		if !hasSource(v) {
-			m.createState(j, v) // no answer about splits is to come
+			m.createState(j, v) // no splits need to be discovered first
 		}
 	}
 	m.endedNames.drop(j.Spec.Name)
@@ -132,8 +132,8 @@ func (m *Machine) add(j jobState) *internalv1.CommandResult {
 	return &internalv1.CommandResult{JobId: j.JobId}
 }
 
-// specOf returns the specification that a submission gives its job: that of the entry, which the node that took it
-// has normalized. In entries of version 1 it is as the program sent it.
+// specOf returns the specification in a submission, which the receiving node has already normalized. Entries of cluster version 1
+// hold the specification as the program sent it.
 func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	if feature.NormalizedSpecs.EnabledAt(c.SpecVersion) && m.Has(feature.NormalizedSpecs) {
 		return c.Spec, CheckGraph(c.Spec, m.ClusterVersion())
@@ -145,8 +145,8 @@ func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfas
 	return spec, nil
 }
 
-// judgeName joins a job of the name that has not ended, or refuses a name that may
-// not be used again; nil: a new job may have it.
+// judgeName answers a submission whose name is already known: it joins the live job, or is refused if the name may not be reused.
+// It returns nil if a new job may take the name.
 func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *internalv1.CommandResult {
 	if old := m.byName[spec.Name]; old != nil {
 		switch {
@@ -183,7 +183,7 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 	case Ended(j.Status):
 		return refusal(jobStateError(j, "it has ended already"))
 	}
-	if next := m.CandidateOf(j); next != nil { // else the job would come back by it
+	if next := m.CandidateOf(j); next != nil { // otherwise the candidate would revive the job
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, nil, c.TimeMs)
 	}
 	m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_CANCELED, nil, c.TimeMs)
@@ -191,7 +191,7 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 		m.purge(j)
 	}
 	res := &internalv1.CommandResult{JobStatus: j.Status}
-	if j.JobId != c.JobId { // a caller that asks again finds the successor by the name
+	if j.JobId != c.JobId { // a retry finds the successor by its name
 		res.JobId = j.JobId
 		m.keepResult(requestKey("cancel", j.JobId, c.RequestId), j.JobId, res)
 	}
@@ -211,8 +211,7 @@ func (m *Machine) successor(j jobState) jobState {
 	return j
 }
 
-// applyResumeJob lets a suspended job go on. With accept_gap reading continues after
-// the gap: see gapOf.
+// applyResumeJob resumes a suspended job. With accept_gap, reading continues after the gap: see gapOf.
 func (m *Machine) applyResumeJob(c *internalv1.ResumeJob) *internalv1.CommandResult {
 	if r := m.keptResult(requestKey("resume", c.JobId, c.RequestId)); r != nil {
 		return r
@@ -228,7 +227,7 @@ func (m *Machine) applyResumeJob(c *internalv1.ResumeJob) *internalv1.CommandRes
 	}
 	partitioning := m.partitioningOf(j)
 	if partitioning == partitionsAdded && !c.AcceptGap {
-		return refusal(j.Reason) // it would leave partitions out without anybody's consent
+		return refusal(j.Reason) // resuming would skip partitions without the user's consent
 	}
 	if c.AcceptGap {
 		forgetLost(j)
@@ -244,7 +243,7 @@ func (m *Machine) applyResumeJob(c *internalv1.ResumeJob) *internalv1.CommandRes
 	return res
 }
 
-// continueJob lets a suspended job continue, as if it had not failed before.
+// continueJob resumes a suspended job and forgets its earlier failures.
 func continueJob(j jobState) {
 	j.Status = holdfastv1.JobStatus_JOB_STATUS_RESTARTING
 	j.Reason = nil
@@ -252,9 +251,9 @@ func continueJob(j jobState) {
 	j.FailedInARow = 0
 }
 
-// gapOf reads the place to go on from an OFFSET_OUT_OF_RANGE failure. A client that says what kind of gap it is finds that place
-// by itself (protocol 4.8), and there is a position of no split: it begins from a checkpoint, and the failure tells of a later
-// position, before which records may be there that the state does not have.
+// gapOf returns the position at which to resume after an OFFSET_OUT_OF_RANGE failure. If the client reports the kind of gap, it
+// finds that position itself (protocol 4.8), and the result names no split. Such a client restarts from a checkpoint, and records
+// that the state lacks may still exist before the position in the failure.
 func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	switch {
 	case e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE:
@@ -270,8 +269,7 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	return &holdfastv1.Position{Topic: e.Metadata["topic"], Partition: uint32(part), NextOffset: first, LeaderEpoch: -1}
 }
 
-// suspend stops a job with its checkpoints kept. keep, if set, is a subtask
-// whose refusal must go on answering its attempt.
+// suspend stops a job and keeps its checkpoints. keep, if set, is a subtask whose attempt must continue to receive its refusal.
 func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *holdfastv1.Error) {
 	m.abortPending(j, reason, 0)
 	done := FinishedForGood(j)
@@ -290,8 +288,8 @@ func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *h
 	m.touch(j)
 }
 
-// endJob ends a job for good: tokens die, and its state goes. What becomes of its
-// checkpoints settleEnded says.
+// endJob ends a job permanently: its tokens become invalid and its working state is dropped. settleEnded decides what happens to
+// its checkpoints.
 func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, reason *holdfastv1.Error, timeMs int64) {
 	if !CheckpointsEnabled(j) && m.CandidateOf(j) != nil {
 		m.saveAsItIs(j, timeMs)
@@ -383,8 +381,8 @@ func allFinished(j jobState) bool {
 	return all
 }
 
-// numberSubtasks gives the subtasks of a new job their ids, in the order of the
-// specification, so that every node gives the same ones (invariant 7).
+// numberSubtasks assigns ids to the subtasks of a new job in the order of the specification, so that every node assigns the same
+// ids (invariant 7).
 func (m *Machine) numberSubtasks(j jobState) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		st.Id = m.nextSubtaskID

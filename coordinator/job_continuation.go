@@ -11,11 +11,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job may begin from what another one of this cluster has, without any directory: the log has its positions, its output
-// and the handles of its state, and that itself of the memory backend. It stays until the new job has a checkpoint.
+// A job can start from another job of the same cluster without a savepoint. The log holds the other job's positions, output and
+// state handles and, with the memory backend, the state itself. All of this is kept until the new job has its own checkpoint.
 
-// restoreOfJob returns what a job begins from that continues j: from a completed checkpoint, 0 being the newest. Where there is
-// none it is what j itself began from, else empty state and the starting offsets that are recorded.
+// restoreOfJob returns the restore point for a job that continues j from a completed checkpoint; 0 means the newest. If j has no
+// checkpoint, the result is j's own restore point or, failing that, empty state with the recorded starting offsets.
 func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
 	c := completedCheckpoint(j)
 	if checkpoint != 0 {
@@ -74,8 +74,8 @@ func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *hol
 	return out, nil
 }
 
-// continuedPositions are those of the sources of a job in a checkpoint of it, or if there is none in what it began from.
-// Splits without one, as those that were found since, begin where the log says.
+// continuedPositions returns the positions of a job's sources in a checkpoint or, without one, in the job's restore point. Splits
+// that have no position there, such as newly discovered ones, start at the position recorded in the log.
 func continuedPositions(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1.RestorePositions) {
 	for _, v := range j.Vertices {
 		if !hasSource(v) {
@@ -117,8 +117,7 @@ func continuedPositions(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1
 	return out
 }
 
-// continueFrom lets a job of which nothing was assigned yet begin from r, which restoreOfJob made of from. That one has
-// ended.
+// continueFrom makes j start from r, which restoreOfJob built from the ended job from. No subtask of j may have been assigned yet.
 func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 	if !j.Fresh {
 		m.keepFlyingEdges(j, r)
@@ -134,13 +133,13 @@ func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 	m.continueKeyTypes(j, from)
 	m.continueTopics(j, from)
 	if claims(from) && claims(j) {
-		from.RestoreSubsumed = true // the snapshot that it claimed is the new job's
+		from.RestoreSubsumed = true // the new job inherits the claimed snapshot
 	}
 	m.takeOverSinks(j, r)
 	j.Sinks = append(j.Sinks, own...)
 }
 
-// continueKeyGroups says of co-partitioned sources how many partitions the state was kept by.
+// continueKeyGroups records, for co-partitioned sources, the number of partitions by which the restored state was divided.
 func continueKeyGroups(j, from jobState) {
 	j.Restore.Positions = slices.DeleteFunc(j.Restore.Positions, func(r *internalv1.RestorePositions) bool { return vertexOf(j, r.OperatorUid) == nil })
 	for _, r := range j.Restore.Positions {
@@ -154,7 +153,7 @@ func continueKeyGroups(j, from jobState) {
 	}
 }
 
-// beginsFromRestore reports whether an attempt of a job would begin from what the job was submitted with.
+// beginsFromRestore reports whether any attempt of a job would start from the job's restore point.
 func beginsFromRestore(j jobState) (yes bool) {
 	switch {
 	case j.Restore == nil || j.LatestCompleted != 0:
@@ -177,7 +176,8 @@ func everAssigned(j jobState) (yes bool) {
 	return yes
 }
 
-// originOf returns the ended job whose state another one still needs: it begins from there, or who continues it would. "": none.
+// originOf returns the id of the ended job whose state j still needs, or "". The state is needed as long as j, or a job that
+// continues j, would start from it.
 func originOf(j jobState) string {
 	if id := j.Restore.GetFrom().GetJob(); id != "" && (!Ended(j.Status) || j.StateKept) && beginsFromRestore(j) {
 		return id
@@ -185,15 +185,15 @@ func originOf(j jobState) string {
 	return ""
 }
 
-// stateNeeded reports whether the checkpoints of a job that has ended are still there for others.
+// stateNeeded reports whether the checkpoints of an ended job must be kept for other jobs.
 func (view *View) stateNeeded(j jobState) bool {
 	if next := view.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) {
-		return true // that can go back to where it began
+		return true // that job can still be rolled back to its starting state
 	}
 	return j.StateKept || slices.ContainsFunc(view.jobs, func(h jobState) bool { return originOf(h) == j.JobId })
 }
 
-// settleOrigin lets go of what a job began from, once nobody needs it.
+// settleOrigin releases the state that a job started from, once no job needs it.
 func (m *Machine) settleOrigin(j jobState) {
 	if from := m.byID[j.Restore.GetFrom().GetJob()]; from != nil && Ended(from.Status) && !m.stateNeeded(from) {
 		m.settleEnded(from)
@@ -201,7 +201,8 @@ func (m *Machine) settleOrigin(j jobState) {
 	}
 }
 
-// restoreFor returns what a submission begins from: what the node that took it has read, or what a job of this cluster has.
+// restoreFor returns the restore point of a submission: either the snapshot that the receiving node has read, or the state of a job
+// in this cluster.
 func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *internalv1.Restore, from jobState, e *holdfastv1.Error) {
 	said := c.Restore.GetFrom()
 	if m.continuesLast(c, last) {
@@ -210,7 +211,7 @@ func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *interna
 	switch {
 	case said.GetJob() != "":
 	case said != nil && said.Path == "" && len(c.Restore.MetadataSha256) == 0 && m.Has(feature.KeptState):
-		return nil, nil, nil // it is about the last job of the name, and there is none
+		return nil, nil, nil // the submission refers to the last job of its name, but there is none
 	default:
 		return c.Restore, nil, m.checkRestore(c.Restore)
 	}
@@ -239,8 +240,8 @@ func stateDropped(j jobState) *holdfastv1.Error {
 		fmt.Sprintf("the state of job %q (%s), which is %s, is not there any more", j.Spec.Name, j.JobId, statusName(j.Status)), "job_id", j.JobId)
 }
 
-// checkContinued refuses to continue a job beside another one that does, or before that one's output is published: it would
-// appear again after what the new job emits.
+// checkContinued refuses to continue a job that another job already continues. It also refuses while that other job has unpublished
+// output, which would appear after the new job's output.
 func (m *Machine) checkContinued(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	for _, heir := range m.jobs {
 		if from.OutputHeir != "" && m.goesOnWith(heir, from.JobId) && (!Ended(heir.Status) || outputWaits(heir)) {

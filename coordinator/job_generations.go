@@ -12,10 +12,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Each version of a program under a name is a generation: a job of its own. One works, and has the name. One more may wait
-// to take over from it, the candidate, of which nothing is assigned. DESIGN.md has the rules.
+// Each version of a program under one name is a generation, which is a separate job. One generation is active and owns the name.
+// One more, the candidate, may wait to take over; none of its subtasks is assigned yet. DESIGN.md has the rules.
 
-// MaxGenerations is how many earlier generations of a job that is alive are remembered.
+// MaxGenerations is how many earlier generations of a live job are remembered.
 const MaxGenerations = 10
 
 // GenerationOf returns the generation of a job. Jobs from cluster versions below 4 have no number.
@@ -34,10 +34,10 @@ func (view *View) CandidateOf(j jobState) jobState {
 	return nil
 }
 
-// generationsOf lists the jobs of a name that are generations of its newest one, oldest first.
+// generationsOf lists the generations of the job cur, oldest first.
 func (view *View) generationsOf(cur jobState) (out []jobState) {
 	related := map[string]bool{cur.JobId: true}
-	for i := len(view.jobs) - 1; i >= 0; i-- { // who replaces another one is made after it
+	for i := len(view.jobs) - 1; i >= 0; i-- { // a job is always created after the job that it replaces
 		if j := view.jobs[i]; related[j.JobId] && j.ReplacesJobId != "" {
 			related[j.ReplacesJobId] = true
 		}
@@ -50,20 +50,20 @@ func (view *View) generationsOf(cur jobState) (out []jobState) {
 	return out
 }
 
-// sameVersion reports whether a submission is of the version that a job has. Programs of earlier releases do not say theirs:
-// then the specification alone counts, unless exact.
+// sameVersion reports whether a submission has the same version as a job. Older clients send no release; unless exact is set, only
+// the specification is compared then.
 func (m *Machine) sameVersion(j jobState, spec *holdfastv1.JobSpec, release string, exact bool) bool {
 	known := exact || j.Release != "" && release != ""
 	return (!known || j.Release == release) && m.sameProgram(j.Spec, spec)
 }
 
-// judgeVersion answers a submission for a name whose job is alive: it joins that, or the candidate, or is refused. nil: it
-// is a new version.
+// judgeVersion answers a submission for the name of a live job: the submission joins that job or its candidate, or is refused. It
+// returns nil if the submission is a new version.
 func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
 	next := m.CandidateOf(cur)
 	if j := m.joinedBy(c, spec, cur, next); j != nil {
 		if j.Release == "" {
-			j.Release = c.Release // else no later release could be told from it
+			j.Release = c.Release // otherwise later releases could not be distinguished from this one
 		}
 		m.noteDeclaration(j, declaration(c, spec))
 		return &internalv1.CommandResult{JobId: j.JobId, Joined: true}
@@ -74,7 +74,7 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 			return r
 		}
 		if unfit.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
-			unfit = nil // this program never had that state, and the generation that has it keeps it
+			unfit = nil // this program never had that state, and the generation that owns it keeps it
 		}
 	}
 	switch number := GenerationOf(cur); {
@@ -92,8 +92,8 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 	return nil
 }
 
-// follow counts a new job as the next generation after one of its name that has ended, or as the same one if it is the same
-// version. By those before it old processes are known.
+// follow numbers a new job as the generation after the ended job last, or as the same generation if the version is unchanged. The
+// earlier generations serve to recognize outdated processes.
 func (m *Machine) follow(j, last jobState) {
 	switch {
 	case last == nil:
@@ -104,8 +104,8 @@ func (m *Machine) follow(j, last jobState) {
 	}
 }
 
-// stoodBy reports whether a submission is of a process of an earlier version of a job that a person has ended: that one, too, must
-// not bring it back.
+// stoodBy reports whether a submission comes from an earlier version of a job that the user has ended. Such a process must not
+// revive the job either.
 func (view *View) stoodBy(c *internalv1.SubmitJob, last jobState) bool {
 	if last == nil || last.Status != holdfastv1.JobStatus_JOB_STATUS_CANCELED && !stops(completedCheckpoint(last)) {
 		return false
@@ -117,8 +117,8 @@ func locked(j jobState, why string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_LOCKED, why, "job_id", j.JobId, "generation", fmt.Sprint(GenerationOf(j)))
 }
 
-// rankOf returns the number of the newest generation of a version that did not just stand in for a newer one. The job belongs to
-// the version of the highest rank that has its processes.
+// rankOf returns the rank of a version: the number of its newest generation, ignoring generations that only stood in for a newer
+// version. The job belongs to the highest-ranked version that has processes.
 func (m *Machine) rankOf(cur, of jobState) uint32 {
 	rank := uint32(0)
 	for _, x := range m.generationsOf(cur) {
@@ -129,14 +129,14 @@ func (m *Machine) rankOf(cur, of jobState) uint32 {
 	return rank
 }
 
-// standsIn reports whether there is a version of a higher rank, whose processes are gone.
+// standsIn reports whether a version only stands in for a higher-ranked one whose processes are gone.
 func (m *Machine) standsIn(cur, was jobState) bool {
 	rank := m.rankOf(cur, was)
 	return slices.ContainsFunc(m.generationsOf(cur), func(x jobState) bool { return m.rankOf(cur, x) > rank })
 }
 
-// standBy refuses a version that was replaced, for as long as one of a higher rank has its processes: so an old process that
-// starts again changes nothing. It is noted that it is there.
+// standBy refuses a replaced version as long as a higher-ranked version has processes, so that restarting an old process changes
+// nothing. It records that the replaced version is standing by.
 func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *internalv1.CommandResult {
 	rank := m.rankOf(cur, was)
 	for _, other := range []jobState{next, cur} {
@@ -165,7 +165,7 @@ func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *int
 	return refusal(e)
 }
 
-// givenUp returns a state that one generation has and a later one does not, "" for none.
+// givenUp returns the name of a state that the generation was has but cur lacks, or "".
 func givenUp(was, cur jobState) string {
 	has := map[string]bool{}
 	for _, o := range cur.Spec.Operators {
@@ -191,7 +191,7 @@ func givenUp(was, cur jobState) string {
 	return ""
 }
 
-// earlierVersion finds the newest generation that has ended and was of the version of a submission, nil if there is none.
+// earlierVersion returns the newest ended generation with the same version as a submission, or nil.
 func (m *Machine) earlierVersion(cur jobState, spec *holdfastv1.JobSpec, release string) (was jobState) {
 	for _, exact := range []bool{true, false} {
 		for _, j := range m.generationsOf(cur) {
@@ -206,8 +206,8 @@ func (m *Machine) earlierVersion(cur jobState, spec *holdfastv1.JobSpec, release
 	return nil
 }
 
-// superseded says to a process of another version that it stands by. One whose version gave way on trial is told so: it must
-// not count as ready, or a deployment would go on and end the processes that can do the work.
+// superseded returns the error that tells a process of another version to stand by. The error says if that version failed its
+// trial: the process must then not report itself ready, or the deployment would continue and stop the processes that work.
 func superseded(by, was jobState) *holdfastv1.Error {
 	name := by.Spec.Name
 	kv := []string{"job_id", by.JobId, "generation", fmt.Sprint(GenerationOf(by))}
@@ -225,7 +225,7 @@ func superseded(by, was jobState) *holdfastv1.Error {
 			GenerationOf(by), name, name, GenerationOf(was)), kv...)
 }
 
-// makeCandidate lets a new job wait for its turn after the one that works. A candidate that waited already makes room.
+// makeCandidate makes a new job the candidate of the active generation, replacing any earlier candidate.
 func (m *Machine) makeCandidate(index uint64, j, cur jobState, timeMs int64) {
 	number := GenerationOf(cur)
 	for _, x := range m.generationsOf(cur) {
@@ -237,7 +237,7 @@ func (m *Machine) makeCandidate(index uint64, j, cur jobState, timeMs int64) {
 	j.Generation, j.ReplacesJobId, j.Candidate = number+1, cur.JobId, true
 	j.Owner = cmp.Or(cur.Owner, j.Owner)
 	if before := m.CandidateOf(cur); before != nil {
-		if before.Rescales && !j.Rescales && IsCut(cur.Pending) { // which may have what is in flight, and that is not for another version
+		if before.Rescales && !j.Rescales && IsCut(cur.Pending) { // a rescale's checkpoint may hold in-flight records, which another version cannot use
 			m.abortPending(cur, superseded(j, before), timeMs)
 		}
 		m.endJob(index, before, holdfastv1.JobStatus_JOB_STATUS_CANCELED, superseded(j, before), timeMs)
@@ -279,7 +279,7 @@ func (m *Machine) applyLockJob(index uint64, c *internalv1.LockJob) *internalv1.
 	if e != nil {
 		return refusal(e)
 	}
-	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // it may name what it replaces, and submit again
+	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // the program may name the version that it replaces, and submit again
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, locked(j, fmt.Sprintf("job %q was locked while this version waited for its turn", j.Spec.Name)), c.TimeMs)
 	}
 	j.Locked = !c.Unlock
@@ -289,7 +289,7 @@ func (m *Machine) applyLockJob(index uint64, c *internalv1.LockJob) *internalv1.
 	return res
 }
 
-// working finds the generation that has the name of a job; an earlier one may be named, too.
+// working returns the active generation of a job. The id may also be that of an earlier generation.
 func (m *Machine) working(id string) (jobState, *holdfastv1.Error) {
 	j := m.byID[id]
 	if j == nil {
@@ -304,7 +304,8 @@ func (m *Machine) working(id string) (jobState, *holdfastv1.Error) {
 	return j, nil
 }
 
-// applyRollback makes a candidate that has the program of an earlier generation. Its processes make it begin.
+// applyRollback creates a candidate with the program of an earlier generation. The candidate starts when processes of that program
+// connect.
 func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv1.CommandResult {
 	key := requestKey("rollback", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -337,7 +338,7 @@ func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv
 	return res
 }
 
-// thenIsThere reports whether another job could begin from what this one began from.
+// thenIsThere reports whether the state that j started from is still available to another job.
 func (m *Machine) thenIsThere(j jobState) bool {
 	r := tookOver(j)
 	switch from := m.byID[r.GetFrom().GetJob()]; {
@@ -350,7 +351,7 @@ func (m *Machine) thenIsThere(j jobState) bool {
 	}
 }
 
-// rollbackTo finds an earlier generation by its number; 0: the newest one of another version that has worked.
+// rollbackTo finds an earlier generation by its number. 0 means the newest generation of another version that ran successfully.
 func (m *Machine) rollbackTo(cur jobState, number uint32) (was jobState, e *holdfastv1.Error) {
 	shown := ""
 	for _, j := range m.generationsOf(cur) {

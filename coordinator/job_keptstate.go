@@ -10,17 +10,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job that has ended keeps its retained checkpoints, so that another one can continue it: for some time, or if it came to
-// its own end until the next run of its program has a checkpoint.
+// An ended job keeps its retained checkpoints for a limited time, so that another job can continue from them. A job that finished
+// by itself keeps them until the next run of its program has a checkpoint.
 
 const (
 	// MaxKeptStates is how many ended jobs keep their state.
 	MaxKeptStates = 128
-	// maxKeptBytes bounds what all but the newest of them have in the log.
+	// maxKeptBytes limits the total size in the log of all kept states except the newest.
 	maxKeptBytes = 256 << 20
 )
 
-// keepState keeps what a job that ends has completed.
+// keepState keeps the completed checkpoints of a job that is ending.
 func (m *Machine) keepState(j jobState) {
 	j.StateKept = m.Has(feature.KeptState) && m.leavesAnything(j)
 	if !j.StateKept {
@@ -28,14 +28,14 @@ func (m *Machine) keepState(j jobState) {
 	}
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if v.SplitsRecorded && !OnHost(j) && completedCheckpoint(j).GetRetained() {
-			m.keyed.Restore(st.Id, j.LatestCompleted) // what came after it takes no memory
+			m.keyed.Restore(st.Id, j.LatestCompleted) // frees the state that was written after the checkpoint
 		}
 	})
 	m.boundKept(j)
 }
 
-// completeEnd makes a checkpoint of what the subtasks of a job had at their ends, so that the next run continues from there.
-// Where a host could not write that, as without checkpoints and a directory, there is none.
+// completeEnd builds a checkpoint from the final states of a job's subtasks, so that the next run continues from there. It does
+// nothing if a host could not write its final state, for example because the job has no checkpoint directory.
 func (m *Machine) completeEnd(j jobState, timeMs int64) {
 	whole := m.Has(feature.KeptState)
 	ForSubtasks(j, func(_ vertexState, st subtaskState) {
@@ -58,7 +58,7 @@ func (m *Machine) leavesAnything(j jobState) bool {
 	return e == nil && (r.CheckpointId != 0 || len(r.Positions) > 0)
 }
 
-// boundKept drops the states of the jobs that ended first, beyond the bounds.
+// boundKept drops the oldest kept states until the rest are within the limits.
 func (m *Machine) boundKept(newest jobState) {
 	var kept []jobState
 	bytes := uint64(0)
@@ -80,7 +80,7 @@ func (m *Machine) boundKept(newest jobState) {
 	}
 }
 
-// keptBytes returns what the retained checkpoints of a job take in the log.
+// keptBytes returns the size in the log of a job's retained checkpoints.
 func keptBytes(j jobState) (n uint64) {
 	for _, c := range j.History {
 		if !c.Retained {
@@ -97,12 +97,13 @@ func keptBytes(j jobState) (n uint64) {
 	return n
 }
 
-// ranOut reports whether a job came to its own end, and not by a person.
+// ranOut reports whether a job ended by itself, rather than at the user's request.
 func ranOut(j jobState) bool {
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FINISHED && !stops(completedCheckpoint(j))
 }
 
-// worthOfState orders what is kept: a newer generation has the state of an earlier one, and the next run of a program needs its own.
+// worthOfState ranks kept states by how much they are needed. An earlier generation's state lives on in its successor, whereas the
+// next run of a program depends on the state of the last run.
 func (m *Machine) worthOfState(j jobState) int {
 	switch {
 	case j.ReplacedByJobId != "":
@@ -119,7 +120,7 @@ func (view *View) KeepsUntilNextRun(j jobState) bool {
 	if ranOut(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && hasEnd(j) {
 		return true
 	}
-	from := view.byID[originOf(j)] // it failed before it had anything of its own
+	from := view.byID[originOf(j)] // the job failed before it had any state of its own
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && view.KeepsUntilNextRun(from)
 }
 
@@ -137,7 +138,7 @@ func hasEnd(j jobState) bool {
 	return ends
 }
 
-// dropState ends the time for which the state of an ended job is kept. A job that begins from it still has it.
+// dropState stops keeping the state of an ended job. A job that starts from this state can still use it.
 func (m *Machine) dropState(j jobState) {
 	if !j.StateKept {
 		return
@@ -148,7 +149,7 @@ func (m *Machine) dropState(j jobState) {
 	m.touch(j)
 }
 
-// purge lets go of all that a job has left, and the versions before it.
+// purge drops all state of a job and of its earlier versions.
 func (m *Machine) purge(j jobState) {
 	for before := m.byID[j.ReplacesJobId]; before != nil && m.Has(feature.PurgeGenerations); before = m.byID[before.ReplacesJobId] {
 		m.dropState(before)
@@ -156,7 +157,7 @@ func (m *Machine) purge(j jobState) {
 	m.dropState(j)
 }
 
-// dropEarlierRuns lets go of what earlier runs of a program have left, once one after them has a checkpoint or has finished.
+// dropEarlierRuns drops the state of a program's earlier runs once a later run has completed a checkpoint or finished.
 func (m *Machine) dropEarlierRuns(newest jobState) {
 	var earlier []jobState
 	for _, j := range m.jobs {

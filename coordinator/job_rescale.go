@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// The parallelism of a job is no part of the version of its program. Another one is a take-over by the same generation: a new
-// job with the specification of the old one, which its processes join. DESIGN.md has the rules.
+// The parallelism of a job is not part of its program's version. A rescale is a take-over within one generation: a new job gets the
+// old job's specification, and the old job's processes join it. DESIGN.md has the rules.
 
-// maxDeclaredBy is how many submissions are remembered that have declared a parallelism.
+// maxDeclaredBy is how many submissions that declared a parallelism are remembered.
 const maxDeclaredBy = 32
 
 // OverrideOf finds the override of an operator, nil for none.
@@ -81,8 +81,8 @@ func ScaleGroups(operators []*holdfastv1.Operator) map[string]string {
 	return first
 }
 
-// keptOverrides are those that go on with a specification that a program submits: where it declares for an operator what it did
-// before. What it has new in a group gets the parallelism of the others.
+// keptOverrides returns the overrides that survive a new submission: those of operators whose declared parallelism is unchanged. An
+// operator that is new in a group gets the parallelism of the rest of the group.
 func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOverride, version uint32) (out []*holdfastv1.ParallelismOverride) {
 	groups, to := ScaleGroups(spec.Operators), map[string]uint32{}
 	for _, o := range spec.Operators {
@@ -103,7 +103,7 @@ func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOve
 	return out
 }
 
-// shape returns a specification without what changes with the parallelism alone.
+// shape returns a specification without the fields that depend only on the parallelism.
 func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	traits.Drop(out)
@@ -111,14 +111,15 @@ func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 		o.Parallelism, o.StartsChain, o.AutoParallelism = 0, false, false
 		for _, in := range o.Inputs {
 			if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE {
-				in.Partitioning = holdfastv1.Partitioning_PARTITIONING_FORWARD // as which it was submitted, perhaps
+				in.Partitioning = holdfastv1.Partitioning_PARTITIONING_FORWARD // the program may have submitted it as FORWARD
 			}
 		}
 	}
 	return out
 }
 
-// sameProgram reports whether two specifications differ in parallelism at most. Below version 6 that is another version, too.
+// sameProgram reports whether two specifications differ at most in parallelism. Below cluster version 6, a different parallelism
+// also makes a different version.
 func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	if !m.Has(feature.LiveRescale) {
 		return proto.Equal(a, b)
@@ -131,7 +132,7 @@ func SameShape(a, b *holdfastv1.JobSpec) bool {
 	return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
 }
 
-// declaresAlike reports whether a submission of the version of a job declares the same parallelism.
+// declaresAlike reports whether a submission of a job's own version declares the same parallelism as the job.
 func declaresAlike(j jobState, spec *holdfastv1.JobSpec) bool {
 	for i, o := range spec.Operators {
 		if is := j.Spec.Operators[i]; DeclaredBy(j, is) != o.Parallelism || is.AutoParallelism != o.AutoParallelism {
@@ -141,7 +142,8 @@ func declaresAlike(j jobState, spec *holdfastv1.JobSpec) bool {
 	return true
 }
 
-// declaration names an act of submitting, with the parallelism that it declares. Without an id nothing tells one from another.
+// declaration returns a key that identifies a submission and the parallelism that it declares. Submissions without an id cannot be
+// distinguished.
 func declaration(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) string {
 	if c.SubmissionId == "" {
 		return ""
@@ -153,7 +155,7 @@ func declaration(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) string {
 	return c.SubmissionId + " " + strings.Join(slices.Compact(numbers), ",")
 }
 
-// noteDeclaration remembers a submission that a job has, so that a process of it which starts again changes nothing.
+// noteDeclaration remembers a submission of a job, so that restarting one of its processes does not change the parallelism.
 func (m *Machine) noteDeclaration(j jobState, declaration string) {
 	if declaration == "" || slices.Contains(j.DeclaredBy, declaration) || !m.Has(feature.LiveRescale) {
 		return
@@ -162,8 +164,8 @@ func (m *Machine) noteDeclaration(j jobState, declaration string) {
 	j.DeclaredBy = j.DeclaredBy[max(0, len(j.DeclaredBy)-maxDeclaredBy):]
 }
 
-// joinedBy finds the job that a submission joins: that which works, or the candidate, if one of them is of its version. nil: it
-// is a new version, or wants another parallelism.
+// joinedBy returns the job that a submission joins: the active generation or the candidate, whichever has the same version. It
+// returns nil if the submission is a new version or asks for another parallelism.
 func (m *Machine) joinedBy(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur, next jobState) jobState {
 	of := func(fits func(jobState) bool) jobState {
 		for _, exact := range []bool{true, false} {
@@ -183,7 +185,7 @@ func (m *Machine) joinedBy(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cu
 	})
 }
 
-// rescales reports whether a submission that joins no job is of the version that works, at another parallelism.
+// rescales reports whether a submission that joins no job is the active version with another parallelism.
 func (m *Machine) rescales(c *internalv1.SubmitJob, cur jobState, spec *holdfastv1.JobSpec) bool {
 	return m.Has(feature.LiveRescale) && !c.Fresh && m.sameVersion(cur, spec, c.Release, false)
 }
@@ -247,8 +249,8 @@ func (m *Machine) mayRescale(cur jobState, c *internalv1.RescaleJob) *holdfastv1
 	return nil
 }
 
-// continueGeneration lets a job that takes over at another parallelism stand for the whole generation: with its history, and
-// what that began from.
+// continueGeneration makes a rescaled job represent its whole generation: it inherits the old job's history and original restore
+// point.
 func (m *Machine) continueGeneration(next, old jobState) {
 	next.CreatedMs, next.BeganMs, next.Difference = old.CreatedMs, old.BeganMs, old.Difference
 	next.OnTrial, next.TrialFailures, next.StandsIn, next.ProgramOf = old.OnTrial, old.TrialFailures, old.StandsIn, old.ProgramOf
@@ -258,7 +260,7 @@ func (m *Machine) continueGeneration(next, old jobState) {
 	}
 }
 
-// tookOver returns what the generation of a job began from, nil for empty state.
+// tookOver returns the restore point of a job's generation, or nil if the generation started with empty state.
 func tookOver(j jobState) *internalv1.Restore {
 	if j.TookOver != nil {
 		return j.TookOver
@@ -271,7 +273,7 @@ func wasRescaled(old, by jobState) bool {
 	return by != nil && old.ReplacedByJobId == by.JobId && by.ReplacesJobId != old.JobId
 }
 
-// scaling says what a candidate changes that rescales a job.
+// scaling describes the changes of parallelism that a rescaling candidate makes.
 func scaling(j, cur jobState) string {
 	var changes []string
 	for i, o := range j.Spec.Operators {

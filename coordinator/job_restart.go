@@ -5,17 +5,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// failedAt is what a restart strategy needs to know of a failure.
+// failedAt holds the facts about a failure that a restart strategy needs.
 type failedAt struct {
 	nowMs int64
 	// jitter is in [-1, 1) and comes with the command.
 	jitter float64
-	// backingOff: another subtask of the job waits for its restart already.
+	// backingOff is set if another subtask of the job is already waiting for its restart.
 	backingOff bool
 }
 
-// nextRestart counts a failure and tells after how many milliseconds the subtask
-// may start again; false: the strategy is exhausted.
+// nextRestart counts a failure and returns the delay in milliseconds before the subtask may restart. It returns false if the
+// strategy allows no more restarts.
 func nextRestart(j jobState, at failedAt) (delayMs uint64, ok bool) {
 	r := j.Restart
 	switch s := j.Spec.RestartStrategy.GetStrategy().(type) {
@@ -34,8 +34,7 @@ func nextRestart(j jobState, at failedAt) (delayMs uint64, ok bool) {
 	return 0, false
 }
 
-// rateDelay is Flink's failure-rate: the failure that is one too many in an
-// interval ends the job.
+// rateDelay implements Flink's failure-rate strategy: too many failures within an interval end the job.
 func rateDelay(r *internalv1.RestartState, s *holdfastv1.FailureRate, nowMs int64) (uint64, bool) {
 	r.LastFailureMs = nowMs
 	r.FailuresMs = append(r.FailuresMs, nowMs)
@@ -49,11 +48,10 @@ func rateDelay(r *internalv1.RestartState, s *holdfastv1.FailureRate, nowMs int6
 	return s.DelayMs, true
 }
 
-// exponentialDelay is Flink's exponential-delay, as of 1.19: failures while
-// another subtask waits for its restart join that one, and running for the
-// threshold after a restart sets attempts and backoff back.
+// exponentialDelay implements the exponential-delay strategy of Flink 1.19. A failure while another subtask waits to restart shares
+// that restart. Running for the reset threshold after a restart resets the attempts and the delay.
 func exponentialDelay(r *internalv1.RestartState, s *holdfastv1.ExponentialDelay, at failedAt) (uint64, bool) {
-	// A clock that went back says nothing of the wait.
+	// If the clock went backwards, the remaining wait is unknown.
 	if at.backingOff && at.nowMs >= r.LastFailureMs && at.nowMs <= r.NotBeforeMs {
 		return uint64(r.NotBeforeMs - at.nowMs), true
 	}
@@ -71,10 +69,8 @@ func exponentialDelay(r *internalv1.RestartState, s *holdfastv1.ExponentialDelay
 	return uint64(max(float64(s.InitialBackoffMs), min(delay, float64(s.MaxBackoffMs)))), true
 }
 
-// backoffOf is initial * multiplier^attempts in milliseconds, up to what no maximum
-// and no jitter tells from infinity. It multiplies step by step, and the conversions
-// keep the compiler from fusing operations, so that every architecture computes the
-// same bits.
+// backoffOf returns initial * multiplier^attempts in milliseconds, capped at a value far above any maximum delay. It multiplies
+// step by step, and the conversions keep the compiler from fusing operations, so that every architecture computes the same bits.
 func backoffOf(s *holdfastv1.ExponentialDelay, attempts uint32) float64 {
 	backoff := float64(s.InitialBackoffMs)
 	for range attempts {

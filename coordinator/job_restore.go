@@ -8,11 +8,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxRestoredID leaves ids for the checkpoints of the job that is restored.
+// maxRestoredID is the highest checkpoint id that can be restored. It leaves ids for the new job's checkpoints.
 const maxRestoredID = 1 << 62
 
-// checkRestore refuses a snapshot that another job owns. What is in it was checked
-// by the node that read it.
+// checkRestore refuses a snapshot that another job owns. The node that read the snapshot has already validated its contents.
 func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 	if r == nil {
 		return nil
@@ -74,17 +73,16 @@ func claims(j jobState) bool {
 	return j.Restore.GetFrom().GetClaimMode() == holdfastv1.ClaimMode_CLAIM_MODE_CLAIM
 }
 
-// subsumeRestored lets go of the claimed snapshot of a job, if it has one.
+// subsumeRestored releases the snapshot that a job has claimed, if any.
 func subsumeRestored(j jobState) {
 	if claims(j) && !j.RestoreSubsumed {
 		j.RestoreSubsumed, j.DeleteRestored = true, true
 	}
 }
 
-// beginRestore says what a new attempt begins from. With checkpoints it is the
-// newest completed one, and before that what the job was submitted with. Without
-// them it is that for the first attempt that gets as far as having it, and later the state as it is, with the positions of
-// a cut where the job stands at one.
+// beginRestore chooses the state that a new attempt starts from. With checkpoints, that is the newest completed checkpoint, or the
+// job's restore point if there is none yet. Without checkpoints, attempts start from the restore point until one has loaded it.
+// Later attempts use the current state, and the positions of a savepoint if the job is paused at one.
 func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
 	st, j := ref.Subtask, ref.Job
 	st.LoadedChunks = 0
@@ -104,8 +102,8 @@ func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
 	}
 }
 
-// applyLoad takes a chunk of the state that a subtask begins with. Of a backend on
-// hosts only the last one comes, without entries, when the state is open.
+// applyLoad applies one chunk of a subtask's initial state. For a backend on hosts there is only a final, empty chunk, which says
+// that the state is open.
 func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	st := ref.Subtask
@@ -150,8 +148,7 @@ func stillLoading() *holdfastv1.Error {
 	return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, "the state of the attempt is still being loaded")
 }
 
-// fromRestore reports whether an attempt begins from what the job was submitted with,
-// or would, if there is none yet.
+// fromRestore reports whether a subtask's current or next attempt starts from the job's restore point.
 func fromRestore(j jobState, st subtaskState) bool {
 	switch {
 	case j.Restore == nil:

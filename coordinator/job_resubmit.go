@@ -9,15 +9,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A name that has ended is used again by starting the program: the new job continues with the state and the positions that
-// are there, and never with one of them alone. Two things a start by itself does not do, since a supervisor may have made it
-// that knows nothing of them: it brings nothing back that a person has ended, and it begins nothing without state that was
-// there. docs/operations.md has the table.
+// Starting a program again reuses the name of its ended job. The new job continues with both the state and the positions of the old
+// one, never with only one of them. Because a supervisor may restart a program blindly, a plain start never revives a job that the
+// user has ended, and never starts empty where there used to be state. docs/operations.md has the table.
 
-// judgeEnded refuses a submission under the name of a job that has ended, nil if there may be another one. j is nil where
-// only the name is left.
+// judgeEnded refuses a submission under the name of an ended job, or returns nil if a new job may start. j is nil if only the name
+// is remembered.
 func (view *View) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j jobState) *internalv1.CommandResult {
-	if c.StandsBy { // or what waits for the end of a job would bring it back
+	if c.StandsBy { // otherwise a standby process would revive the job when it ends
 		return &internalv1.CommandResult{JobId: n.JobId, Joined: true}
 	}
 	if c.SubmissionId != "" && c.SubmissionId != n.SubmissionId && !view.stoodBy(c, j) || c.Restore.GetFrom().GetJob() != "" {
@@ -49,7 +48,8 @@ func (m *Machine) rejoinsFinished(c *internalv1.SubmitJob, spec *holdfastv1.JobS
 		slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return exactlyOnce(o) && Gathered(o.Sink) })
 }
 
-// isNewer reports whether a submission is of another release than the last job: who has stopped that to deploy a new one starts it.
+// isNewer reports whether a submission has a different release than the last job. A user who stopped that job to deploy a new
+// release wants the new release to start.
 func isNewer(c *internalv1.SubmitJob, last jobState) bool {
 	return c.Release != "" && last.Release != "" && c.Release != last.Release
 }
@@ -67,7 +67,7 @@ func leftNothing(j jobState) bool {
 	return j.LatestCompleted == 0 && j.Restore == nil && len(continuedPositions(j, nil)) == 0
 }
 
-// endedName returns what outlives the record of a job.
+// endedName returns the summary of a job that is kept after its record is forgotten.
 func endedName(j jobState) *internalv1.EndedName {
 	return &internalv1.EndedName{Name: j.Spec.Name, SubmissionId: j.SubmissionId, JobId: j.JobId, Status: j.Status}
 }
@@ -80,8 +80,8 @@ func (view *View) lastOf(name string) jobState {
 	return nil
 }
 
-// continuesLast reports whether a submission that does not say what its job begins from continues the last one of the name. A
-// savepoint that is named since the first of them says nothing: it is still in the program's environment.
+// continuesLast reports whether a submission without an explicit starting point continues the last job of its name. A savepoint
+// that the program has named since its first run is ignored, because it is merely left over in the program's environment.
 func (view *View) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
 	named := path != "" && (c.SubmissionId != "" || path != last.GetNamedSavepoint()) || c.Restore.GetFrom().GetJob() != ""
@@ -98,8 +98,8 @@ func (view *View) WouldContinue(c *internalv1.SubmitJob) string {
 	return last.JobId
 }
 
-// withoutGroups reports whether a new job leaves state behind that was there of its name, by itself or because it is gone. What
-// was committed for display then says nothing of what its state has.
+// withoutGroups reports whether a new job starts without the earlier state of its name, by choice or because that state is gone.
+// The offsets committed to its consumer group then do not match its state.
 func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, last jobState) bool {
 	n := m.endedNames.byName[spec.Name]
 	before := last != nil && (last.WithoutGroups || !leftNothing(last)) || n != nil && !n.LeftNothing
@@ -136,8 +136,8 @@ func (view *View) BeginningOf(jobID string) string {
 	return ""
 }
 
-// endedNames are what is left of jobs whose record is forgotten: the newest of each name, as long as no other job has the
-// name. A supervisor may start a program again at any time, and with it a job that somebody has cancelled.
+// endedNames remembers the newest job of each name after its record is forgotten, until another job takes the name. Otherwise a
+// supervisor that restarts a program could revive a cancelled job.
 type endedNames struct {
 	oldestFirst []*internalv1.EndedName // none is ever changed
 	byName      map[string]*internalv1.EndedName
@@ -160,7 +160,7 @@ func (e *endedNames) add(n *internalv1.EndedName) {
 	e.byName[n.Name] = n
 }
 
-// drop forgets a name, as where another job has it.
+// drop forgets a name, for example because another job has taken it.
 func (e *endedNames) drop(name string) {
 	if n := e.byName[name]; n != nil {
 		delete(e.byName, name)

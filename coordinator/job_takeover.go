@@ -13,16 +13,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A candidate takes over in one entry, in which the generation before it ends: that which completes the cut, the one that
-// ends that generation for another reason, or TakeOver. So no leader can die in between, and there is always one of the two
-// that may have its subtasks assigned.
+// A candidate takes over in the same log entry that ends the previous generation: the entry that completes its final checkpoint
+// (the cut), an entry that ends it for another reason, or TakeOver. A leader therefore cannot die between the two steps, and one of
+// the two generations is always assignable.
 
 // IsCut reports whether a checkpoint is the cut at which a candidate takes over.
 func IsCut(c *holdfastv1.Checkpoint) bool {
 	return c.GetTrigger() == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER
 }
 
-// settleGenerations lets candidates begin whose turn has come with the entry that was just applied.
+// settleGenerations starts the candidates that may take over after the entry that was just applied.
 func (m *Machine) settleGenerations(index uint64) {
 	for len(m.handsOver) > 0 {
 		old := m.handsOver[0]
@@ -32,15 +32,15 @@ func (m *Machine) settleGenerations(index uint64) {
 		case next != nil:
 			timeMs := max(old.EndedMs, completedCheckpoint(old).GetEndedMs())
 			if e := m.takeOver(index, old, next, timeMs); e != nil && Ended(old.Status) {
-				m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, e, timeMs) // it does not begin empty without a word
+				m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, e, timeMs) // it must not silently start with empty state
 			}
 		case !Ended(old.Status) && HasStopped(old):
-			m.stopFailed(index, old) // nobody is left to take over: it continues from its cut
+			m.stopFailed(index, old) // no candidate is left, so the job continues from its cut
 		}
 	}
 }
 
-// takeOver lets next continue in place of old, from the newest checkpoint of that or what it had itself begun from.
+// takeOver replaces old by next, which starts from old's newest checkpoint or from old's restore point.
 func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *holdfastv1.Error {
 	m.saveAsItIs(old, timeMs)
 	r, e := m.restoreOfJob(old, 0)
@@ -50,7 +50,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	switch {
 	case e != nil && !next.Fresh:
 		return e
-	case e != nil: // nothing is left of it but output
+	case e != nil: // only its output is left
 		r = &internalv1.Restore{From: &holdfastv1.RestoreFrom{Job: old.JobId}, JobId: old.JobId, Sinks: snapshotSinks(old, old.LatestCompleted)}
 	case next.FromTakeOver:
 		r = then(old, r)
@@ -63,7 +63,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 		m.continueGeneration(next, old)
 	}
 	missing := withoutTopic(old)
-	next.Restore = withoutSinks(r) // so that it stays when old ends
+	next.Restore = withoutSinks(r) // so that the state is kept when old ends
 	m.byName[next.Spec.Name] = next
 	if !Ended(old.Status) {
 		why := superseded(next, old)
@@ -84,13 +84,13 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	correctSinks(next, missing, m.publishable)
 	m.settleOrigin(old)
 	if next.Rescales {
-		m.dropState(old) // as soon as next has a checkpoint of its own
+		m.dropState(old) // takes effect when next has its own checkpoint
 	}
 	m.touch(next)
 	return nil
 }
 
-// cutOnly reports whether a job can be taken over at a cut alone: without checkpoints only its hosts have its state.
+// cutOnly reports whether a job can be taken over only at a cut. Without checkpoints, only its hosts have its state.
 func cutOnly(j jobState) bool {
 	return HasHome(j) && everAssigned(j) && !Ended(j.Status) && !standsStill(j)
 }
@@ -110,7 +110,8 @@ func stoppedAt(j jobState, timeMs int64) int64 {
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
 }
 
-// then returns what old began from. What it has completed since is published all the same, and that time begins again.
+// then returns the restore point that old started from, for a rollback. The output that old has completed since is still published,
+// although its input will be processed again.
 func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	r := proto.CloneOf(tookOver(old))
 	if r == nil {
@@ -120,8 +121,8 @@ func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	return r
 }
 
-// saveAsItIs makes a checkpoint of a job that runs without them, where its state is in the log. Its sources begin as after any
-// restart of such a job, unless it stands at a cut.
+// saveAsItIs turns the current state in the log into a checkpoint, for a job that takes no checkpoints. Its sources start as after
+// any restart of such a job, unless the job is paused at a cut.
 func (m *Machine) saveAsItIs(j jobState, timeMs int64) {
 	if CheckpointsEnabled(j) || OnHost(j) || Ended(j.Status) || !everAssigned(j) || beginsFromRestore(j) || standsStill(j) {
 		return
@@ -145,7 +146,7 @@ func standsStill(j jobState) bool {
 // missingTopic is set in the metadata of a sink's problem if its topic or table is not there, or if the rows do not fit its columns.
 const missingTopic = "missing_topic"
 
-// withoutTopic returns the sinks of a job whose topic is not there, by their ids.
+// withoutTopic returns the ids of a job's sinks whose topic does not exist.
 func withoutTopic(j jobState) map[string]bool {
 	out := map[string]bool{}
 	for _, s := range j.Sinks {
@@ -156,8 +157,8 @@ func withoutTopic(j jobState) map[string]bool {
 	return out
 }
 
-// correctSinks lets output that waits for a topic which is not there go where the new version says. If something was
-// published it stays with its brokers: a person decides about others.
+// correctSinks redirects output that waits for a missing topic to the topic that the new version names. A sink that has already
+// published something keeps its brokers; only the user may change those.
 func correctSinks(j jobState, missing map[string]bool, applies func(*holdfastv1.SinkSpec) bool) {
 	for _, s := range j.Sinks {
 		i := slices.IndexFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == s.OperatorUid })
@@ -173,7 +174,7 @@ func correctSinks(j jobState, missing map[string]bool, applies func(*holdfastv1.
 			continue
 		}
 		to := proto.CloneOf(is)
-		if !exactlyOnce(j.Spec.Operators[i]) { // its properties are for display: what hosts connect with is not among them
+		if !exactlyOnce(j.Spec.Operators[i]) { // its properties are only for display, and lack the connection settings
 			to = proto.CloneOf(was)
 			to.Topics = slices.Clone(is.Topics)
 		}
@@ -191,8 +192,8 @@ func OutputFirst(j jobState) bool {
 	})
 }
 
-// takeOverSplits gives the sources of next the splits that old has, so that nothing is asked of Kafka again. One that reads
-// something else is asked as ever.
+// takeOverSplits copies the splits of old to the sources of next, so that Kafka need not be asked again. A source that reads
+// something else discovers its splits as usual.
 func (m *Machine) takeOverSplits(next, old jobState) {
 	for _, v := range next.Vertices {
 		was := vertexOf(old, v.OperatorUid)
@@ -205,13 +206,13 @@ func (m *Machine) takeOverSplits(next, old jobState) {
 		}
 		startAtRestore(next, v, splits)
 		if checkSplits(next, v, splits) != nil || checkPartitions(next, v, splits) != nil {
-			continue // the answer of a process decides, and says what is wrong
+			continue // a process will discover the splits, and report what is wrong
 		}
 		m.recordSplits(next, v, splits)
 	}
 }
 
-// recordSplits takes the first splits of a source, and makes the state of its subtasks.
+// recordSplits records the first splits of a source, and creates the state of its subtasks.
 func (m *Machine) recordSplits(j jobState, v vertexState, splits []*holdfastv1.Split) {
 	v.Splits, v.SplitsRecorded, v.FirstSplits = splits, true, uint32(len(splits))
 	noteStarts(j, v, true)
@@ -219,7 +220,7 @@ func (m *Machine) recordSplits(j jobState, v vertexState, splits []*holdfastv1.S
 	m.createState(j, v)
 }
 
-// createState makes the keyed state of the subtasks of a vertex, where the log has it.
+// createState creates the keyed state of a vertex's subtasks, if that state lives in the log.
 func (m *Machine) createState(j jobState, v vertexState) {
 	if OnHost(j) {
 		return
@@ -229,11 +230,11 @@ func (m *Machine) createState(j jobState, v vertexState) {
 	}
 }
 
-// boundedBy begins the names of the properties of a Kafka source that say where it ends.
+// boundedBy is the prefix of the Kafka source properties that define where the source ends.
 const boundedBy = "scan.bounded"
 
-// readsAlike reports whether two sources have the same splits. Where they begin is in the positions. The properties of
-// connectors that programs bring may say anything.
+// readsAlike reports whether two sources have the same splits. Their starting points do not matter, because the positions hold
+// those. Any property of a program's own connector may affect its splits.
 func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 	ends := func(s *holdfastv1.SourceSpec) map[string]string {
 		out := maps.Clone(s.GetProperties())
@@ -243,8 +244,7 @@ func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 	return a.GetConnector() == b.GetConnector() && slices.Equal(a.GetTopics(), b.GetTopics()) && a.GetTopicPattern() == b.GetTopicPattern() && maps.Equal(ends(a), ends(b))
 }
 
-// applyTakeOver lets a candidate begin without a cut: the generation before it has no process, or did not come to the cut in
-// time.
+// applyTakeOver starts a candidate without a cut, because the previous generation has no process or did not reach the cut in time.
 func (m *Machine) applyTakeOver(index uint64, c *internalv1.TakeOver) *internalv1.CommandResult {
 	old, next := m.byID[c.ReplacesJobId], m.byID[c.JobId]
 	switch {

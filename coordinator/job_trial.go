@@ -7,12 +7,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The trial of a new version has two parts: until a checkpoint has moved (OnTrial), and until each window has emitted a result (AwaitsResults).
+// The trial of a new version has two parts. The first lasts until a checkpoint shows progress (OnTrial), and the second until each
+// window has emitted a result (AwaitsResults).
 
 // trialFailures is how often a new version may fail in one part of its trial, if the one before it stands by.
 const trialFailures = 3
 
-// provedBad reports whether an earlier generation never had the job, or only failed with it.
+// provedBad reports whether an earlier generation never became active, or failed its trial.
 func provedBad(j jobState) bool {
 	return j.Candidate || j.OnTrial && (j.TrialFailures > 0 || gaveWay(j)) || j.AwaitsResults && gaveWay(j)
 }
@@ -28,8 +29,8 @@ func FailsTrial(j jobState) bool {
 	return (j.OnTrial || j.AwaitsResults) && !Ended(j.Status) && (j.TrialFailures >= trialFailures || suspended)
 }
 
-// endTrial ends the parts of a trial that a completed checkpoint has passed. An empty topic proves nothing. A candidate that was made because
-// such a part had failed is not needed any more.
+// endTrial ends the parts of a trial that a completed checkpoint has passed; reading an empty topic passes nothing. It cancels a
+// candidate that was created because such a part had failed.
 func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 	moved, emitted := j.OnTrial && hasMoved(j, c), j.AwaitsResults && hasResults(j, c)
 	j.OnTrial, j.AwaitsResults = j.OnTrial && !moved, j.AwaitsResults && !emitted
@@ -40,7 +41,7 @@ func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 		j.TrialFailures = 0
 	}
 	if next := m.CandidateOf(j); next != nil && next.Reason != nil {
-		m.endJob(0, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, // no subtask of it ever had a token
+		m.endJob(0, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, // none of its subtasks ever had a token
 			Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("generation %d works after all", GenerationOf(j))), c.EndedMs)
 	}
 }
@@ -63,7 +64,7 @@ func hasResults(j jobState, c *holdfastv1.Checkpoint) bool {
 	return !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Definition.GetWindows() != nil && emitted[o.Uid] == 0 })
 }
 
-// hasMoved reports whether a checkpoint has more than what its job began from.
+// hasMoved reports whether a checkpoint shows progress beyond its job's restore point.
 func hasMoved(j jobState, c *holdfastv1.Checkpoint) bool {
 	began := map[splitKey]int64{}
 	for _, v := range j.Vertices {

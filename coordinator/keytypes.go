@@ -11,13 +11,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A program may give a stream keys of which its specification does not say the type. So its processes say in each checkpoint what
-// they were. The next attempt is told, and refuses keys of another type: by them it would find no state, and begin new values.
+// A specification need not declare the key type of a stream. The processes therefore report the key types that they saw in each
+// checkpoint. The next attempt receives these types and refuses keys of another type, which would miss their state and silently
+// start with new values.
 
 // KeyTypes lists the types that the keys of an operator can have.
 var KeyTypes = []string{"bytes", "string", "int64", "float64", "bool", "json"}
 
-// DeclaredKeyType returns the type of an operator's keys as a specification has it, "" where the program does not know it.
+// DeclaredKeyType returns the key type that a specification declares for an operator, or "" if it declares none.
 func DeclaredKeyType(o *holdfastv1.Operator) string {
 	for _, in := range o.GetInputs() {
 		if in.GetKeyType() != "" {
@@ -66,7 +67,7 @@ func (m *Machine) continueKeyTypes(j, from jobState) {
 	if !m.Has(feature.RecordedKeyTypes) {
 		return
 	}
-	seen := map[string]string{} // in what from began with itself
+	seen := map[string]string{} // the types in from's own restore point
 	for _, k := range r.KeyTypes {
 		seen[k.OperatorUid] = k.Type
 	}
@@ -91,8 +92,8 @@ func (view *View) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
 	return cloneKeyTypes(j.Restore.GetKeyTypes())
 }
 
-// keyTypesOf returns the types of the keys by which the current attempt of a subtask has state. Without checkpoints nothing is known
-// but what the job began with.
+// keyTypesOf returns the key types of the state that a subtask's current attempt restored. Without checkpoints, only the types in
+// the job's restore point are known.
 func (view *View) keyTypesOf(ref SubtaskRef) (out []*holdfastv1.KeyType) {
 	j, st := ref.Job, ref.Subtask
 	from := j.Restore.GetKeyTypes()

@@ -12,7 +12,8 @@ import (
 const (
 	// MaxRequests is how many results of admin calls are kept.
 	MaxRequests = 1024
-	// MaxEndedJobs is how many ended jobs are kept for display. As many again are kept while their files wait to be written or deleted.
+	// MaxEndedJobs is how many ended jobs are kept for display. Up to the same number more are kept while their files wait to be
+	// written or deleted.
 	MaxEndedJobs = 256
 	// MaxEndedNames is how many names of other ended jobs are kept for
 	// JOB_TERMINATED, some 100 bytes each.
@@ -35,19 +36,16 @@ type KeyedState interface {
 	Create(subtask uint64, space Space)
 	// Drop forgets a subtask with all its versions.
 	Drop(subtask uint64)
-	// Apply applies a flush, all sections or none. The error is the refusal. timeMs
-	// is the time by which entries with a TTL have expired. divide lets large lists and maps
-	// be kept by entry.
+	// Apply applies all sections of a flush, or none if it returns an error. timeMs is the time against which TTLs are checked.
+	// divide allows large lists and maps to be stored entry by entry.
 	Apply(subtask uint64, sections []*holdfastv1.FlushSection, timeMs int64, divide bool) *holdfastv1.Error
-	// Load is Apply of PUTs whose values are stored ones: with the times that a TTL
-	// keeps.
+	// Load is like Apply for PUTs whose values are in stored form, including their TTL timestamps.
 	Load(subtask uint64, sections []*holdfastv1.FlushSection) *holdfastv1.Error
-	// Freeze keeps the state of this moment as a version.
+	// Freeze saves the current state as a version.
 	Freeze(subtask, version uint64)
 	// DropVersion forgets a version; an unknown one is no error.
 	DropVersion(subtask, version uint64)
-	// Restore sets the state to a version, 0 being empty, and reports whether
-	// that version was there.
+	// Restore resets the state to a version, and reports whether that version exists. Version 0 is the empty state.
 	Restore(subtask, version uint64) bool
 	// Bytes is the size of keys and values over all states.
 	Bytes(subtask uint64) uint64
@@ -56,7 +54,7 @@ type KeyedState interface {
 // Space describes the keyed state of one subtask.
 type Space struct {
 	KeyGroupStart, KeyGroupEnd, KeyGroups uint32
-	// ByPartition: sections name their key group.
+	// ByPartition is set if each section names its key group.
 	ByPartition bool
 	States      []SpaceState
 }
@@ -74,28 +72,28 @@ type (
 	subtaskState = *internalv1.Subtask
 )
 
-// SubtaskRef finds a subtask and what it belongs to.
+// SubtaskRef refers to a subtask together with its vertex and job.
 type SubtaskRef struct {
 	Job     jobState
 	Vertex  vertexState
 	Subtask subtaskState
 }
 
-// Machine is the replicated half of the coordinator. It has the transitions, which change the state in its View.
+// Machine is the replicated half of the coordinator. Its methods are the transitions that change the state in its View.
 //
 // It is not safe for concurrent use: the caller guards it with a lock that
 // Apply holds exclusively and reads share.
 type Machine struct {
 	*View
 
-	// handsOver are jobs that ended, or came to their cut, with the entry that is being applied: a candidate may follow, or
-	// the job continues from the cut. Empty between entries.
+	// handsOver lists the jobs that ended or reached their cut in the current log entry. A candidate may take over from them, or
+	// they continue from the cut. It is empty between entries.
 	handsOver []jobState
-	// drained are the jobs of which the entry in hand has completed a checkpoint at which attempts end.
+	// drained lists the jobs for which the current log entry completed a checkpoint that ends attempts.
 	drained []jobState
 
-	// touched names the jobs that a command other than Flush changed since the
-	// last TakeTouched. Soft: it wakes readers up and is never part of the state.
+	// touched holds the ids of the jobs that a command other than Flush has changed since the last TakeTouched. It only wakes up
+	// readers, and is not replicated.
 	touched map[string]struct{}
 	// metrics are written and never read here.
 	metrics *Metrics
@@ -108,12 +106,11 @@ func NewMachine(keyed KeyedState) *Machine {
 	return m
 }
 
-// Apply applies one command at a log index. A command that cannot be applied
-// gives a result with an error; only an unknown command, one that a newer
-// version wrote, is an error of Apply itself, and the node must halt.
+// Apply applies one command at a log index. A refused command yields a result that contains the error. Apply itself fails only for
+// an unknown command, written by a newer version; the node must then halt.
 //
-// A command of a version that was not committed is refused: the leader that
-// proposed it made a mistake, which must not change what the state is.
+// A command that needs a higher cluster version than the committed one is refused, so that the proposer's mistake cannot change the
+// state.
 func (m *Machine) Apply(index uint64, cmd *internalv1.Command) (*internalv1.CommandResult, error) {
 	r, err := m.apply(index, cmd)
 	if err == nil {
@@ -227,8 +224,8 @@ func (m *Machine) TakeTouched() []string {
 
 func (m *Machine) touch(j jobState) { m.touched[j.JobId] = struct{}{} }
 
-// requestKey names a request by what it does, to which job, and the id that the
-// caller gave it; empty if it gave none.
+// requestKey builds the key of a request from its call, its job and the caller's request id. It returns "" if there is no request
+// id.
 func requestKey(call, jobID, requestID string) string {
 	if requestID == "" {
 		return ""

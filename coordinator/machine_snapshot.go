@@ -12,8 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Records returns the whole state as records that no later Apply changes, in
-// an order that depends on the log alone.
+// Records returns the whole state as records that later calls of Apply do not change. Their order depends only on the log.
 func (view *View) Records() []*internalv1.Record {
 	out := make([]*internalv1.Record, 0, 1+len(view.jobs)+len(view.nodes)+len(view.requests)+len(view.endedNames.oldestFirst))
 	meta := &internalv1.Meta{NextSubtaskId: view.nextSubtaskID, ClusterVersion: view.clusterVersion, Rules: view.rules, Quotas: view.quotas}
@@ -39,9 +38,8 @@ func (view *View) Records() []*internalv1.Record {
 	return out
 }
 
-// RestoreMachine builds a machine from records, over keyed state that was
-// restored beside it. The error matches ErrClusterVersion if this build does not
-// support the version of the cluster that wrote them.
+// RestoreMachine builds a machine from records, on top of keyed state that was restored separately. The error matches
+// ErrClusterVersion if this build does not support the version of the cluster that wrote them.
 func RestoreMachine(keyed KeyedState, records []*internalv1.Record) (*Machine, error) {
 	m := NewMachine(keyed)
 	for i, rec := range records {
@@ -71,7 +69,7 @@ func RestoreMachine(keyed KeyedState, records []*internalv1.Record) (*Machine, e
 	return m, nil
 }
 
-// numberVertices gives ids to vertices that have none, as those in records of cluster version 1.
+// numberVertices assigns ids to vertices that have none, as in records of cluster version 1.
 func numberVertices(j jobState) {
 	for i, v := range j.Vertices {
 		if v.Id == 0 {
@@ -122,7 +120,7 @@ func (view *View) SortedNodes() []*internalv1.Node {
 	return slices.SortedFunc(slices.Values(view.nodes), func(a, b *internalv1.Node) int { return strings.Compare(a.NodeId, b.NodeId) })
 }
 
-// unitsOf finds the units of a job. They are as large as handles, and change as little.
+// unitsOf returns pointers to a job's lists of output units. Like handles, these lists are large and do not change.
 func unitsOf(j jobState) (out []*[]*holdfastv1.OutputUnit) {
 	for _, s := range j.Sinks {
 		out = append(out, &s.Units)
@@ -130,8 +128,7 @@ func unitsOf(j jobState) (out []*[]*holdfastv1.OutputUnit) {
 	return out
 }
 
-// handlesOf finds the recorded handles of a job, but not those of acks that are under
-// way, which still change.
+// handlesOf returns pointers to a job's lists of recorded handles, except those of incomplete acks, which still change.
 func handlesOf(j jobState) (out []*[]*holdfastv1.StateHandle) {
 	of := func(c *holdfastv1.Checkpoint) {
 		for _, a := range c.GetAcks() {
@@ -146,10 +143,8 @@ func handlesOf(j jobState) (out []*[]*holdfastv1.StateHandle) {
 	return out
 }
 
-// jobRecord returns the whole of a job as a snapshot keeps it (invariant 8). Handles
-// and units of output are shared with the job and not copied: they may be many megabytes,
-// and nothing changes them once they are recorded. The caller keeps everybody else from the
-// machine meanwhile.
+// jobRecord returns a copy of a job for a log snapshot (invariant 8). Handles and output units are shared with the job instead of
+// copied: they may take many megabytes, and never change once recorded. The caller must have exclusive access to the machine.
 func jobRecord(j jobState) *internalv1.Job {
 	handles, units := handlesOf(j), unitsOf(j)
 	lentHandles, lentUnits := lend(handles), lend(units)
@@ -159,7 +154,7 @@ func jobRecord(j jobState) *internalv1.Job {
 	return out
 }
 
-// lend takes lists out of a record.
+// lend removes lists from a record and returns them.
 func lend[T any](from []*[]T) [][]T {
 	lent := make([][]T, len(from))
 	for i, l := range from {
@@ -168,8 +163,7 @@ func lend[T any](from []*[]T) [][]T {
 	return lent
 }
 
-// giveBack puts them into the record and into its copy. What is added after them later is
-// each one's own.
+// giveBack puts the lent lists into both the record and its copy. Later appends to one do not affect the other.
 func giveBack[T any](lent [][]T, from, to []*[]T) {
 	for i, l := range lent {
 		*from[i], *to[i] = l, slices.Clip(l)

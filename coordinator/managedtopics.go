@@ -10,10 +10,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A topic that a program has made between two parts of its job is of use for whoever continues the job, and for nobody else. So it
-// goes with the last state of the job, unless there may be a savepoint: that is the user's, and nobody knows when it is deleted.
-// Only topics that the nodes write to are deleted: they have no way into others. And only topics that the job created are deleted,
-// which it proves by the id that it recorded then: a name may be a mistake, or may have passed to somebody else's topic since.
+// A managed topic connects two parts of a job, and is useful only to a job that continues it. The topic is therefore deleted
+// together with the job's last state, unless a savepoint may exist: the user owns savepoints, and the cluster does not know when
+// they are deleted. Nodes delete only topics that they write to, because they have no access to others. They also delete only
+// topics that the job created, as proved by the recorded topic id, because a name may be wrong or may have been reused.
 
 // maxTopicIDs is how many ids a job remembers for one name of a topic. Several Kafka clusters may each have a topic of that name.
 const maxTopicIDs = 4
@@ -52,7 +52,7 @@ func createdTopicIDs(j jobState) (ids [][]byte) {
 	return ids
 }
 
-// managedTopics returns the sinks of a job that have them.
+// managedTopics returns the sinks of a job that have managed topics.
 func managedTopics(j jobState) (out []*holdfastv1.SinkSpec) {
 	for _, o := range j.Spec.Operators {
 		if exactlyOnce(o) && o.Sink.Managed {
@@ -72,7 +72,7 @@ func sharesTopic(j jobState, sinks []*holdfastv1.SinkSpec) bool {
 	})
 }
 
-// settleTopics decides, once, that the managed topics of a job go that has ended and has no state left.
+// settleTopics marks the managed topics of an ended job for deletion once the job has no state left. It decides only once.
 func (m *Machine) settleTopics(j jobState) {
 	topics := managedTopics(j)
 	if len(topics) == 0 || j.TopicsSettled || outputWaits(j) || !m.Has(feature.ManagedTopics) {
@@ -85,7 +85,7 @@ func (m *Machine) settleTopics(j jobState) {
 	})
 }
 
-// keepTopics lets a new job have the managed topics that were to be deleted. The job also inherits the topics that were created by
+// keepTopics cancels the deletion of managed topics that a new job uses. The job also inherits the topics that were created by
 // earlier jobs of its name, and by the job from whose snapshot it begins if that one has ended.
 func (m *Machine) keepTopics(j jobState) {
 	for _, x := range m.jobs {
@@ -100,8 +100,8 @@ func (m *Machine) keepTopics(j jobState) {
 	}
 }
 
-// continueTopics notes whether there may be a savepoint that needs the managed topics of a job which continues another one. Of
-// topics that were not marked as managed nobody knows.
+// continueTopics records whether a savepoint may need the managed topics of a job that continues another. For topics that the
+// earlier job did not mark as managed, this is unknown.
 func (m *Machine) continueTopics(j, from jobState) {
 	m.noteCreated(j, from.CreatedTopics)
 	j.SavepointMade = m.Has(feature.ManagedTopics) && (from.SavepointMade || slices.ContainsFunc(from.Spec.Operators, func(o *holdfastv1.Operator) bool {
@@ -121,7 +121,7 @@ type TopicDeletion struct {
 func (view *View) TopicDeletions() (out []TopicDeletion) {
 	for _, j := range view.jobs {
 		if !j.DeleteTopics {
-			continue // nearly all of them, twenty times a second
+			continue // the common case; this runs twenty times a second
 		}
 		d := TopicDeletion{JobID: j.JobId, Created: slices.Clone(j.CreatedTopics)}
 		for _, s := range managedTopics(j) {

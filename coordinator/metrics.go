@@ -11,13 +11,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Reasons of commands that changed nothing and are answered without an error.
+// Reasons why a command changed nothing although it was answered without an error.
 const (
-	// reasonDuplicate: a frame whose seq was taken before.
+	// reasonDuplicate marks a frame whose sequence number was already applied.
 	reasonDuplicate = "DUPLICATE"
-	// reasonDecided: an ack of a checkpoint that is not pending (any more).
+	// reasonDecided marks an ack of a checkpoint that is not pending.
 	reasonDecided = "CHECKPOINT_DECIDED"
-	// reasonSecondAck: a second ack of one subtask to one checkpoint.
+	// reasonSecondAck marks a subtask's second ack of the same checkpoint.
 	reasonSecondAck = "SECOND_ACK"
 )
 
@@ -35,7 +35,7 @@ type Metrics struct {
 // commandField is the oneof of internalv1.Command.
 var commandField = (*internalv1.Command)(nil).ProtoReflect().Descriptor().Oneofs().ByName("command")
 
-// NewMetrics makes counters at zero.
+// NewMetrics returns metrics with all counters at zero.
 func NewMetrics() *Metrics {
 	applied := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_coordinator_commands_applied_total",
@@ -65,7 +65,7 @@ func NewMetrics() *Metrics {
 		}
 		m.applied[f.Number()], m.names[f.Number()] = applied.WithLabelValues(string(f.Name())), string(f.Name())
 	}
-	// What a dashboard of fencing looks for is there before it happens.
+	// Create the series for fencing up front, so that dashboards show 0 before the first event.
 	for _, command := range []string{"flush", "ready"} {
 		for _, reason := range []string{"FENCED", "SEQ_GAP", reasonDuplicate} {
 			m.refused.WithLabelValues(command, reason)
@@ -118,11 +118,10 @@ func ReasonName(r holdfastv1.ErrorReason) string {
 	return strings.TrimPrefix(r.String(), "ERROR_REASON_")
 }
 
-// SetMetrics makes the machine count into metrics that a registry shows.
+// SetMetrics replaces the machine's metrics, usually by registered ones.
 func (m *Machine) SetMetrics(x *Metrics) { m.metrics = x }
 
-// The metrics that are read from the state when they are asked for: the same on
-// every node that has applied the same.
+// These metrics are read from the state at each scrape. They are equal on all nodes that have applied the same entries.
 var (
 	jobsDesc = prometheus.NewDesc("holdfast_coordinator_jobs",
 		"Jobs by status.", []string{"status"}, nil)
@@ -174,8 +173,7 @@ func DescribeState(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// StateMetrics reads metrics from the state. Series with a job's name are there
-// while it has not ended.
+// StateMetrics reads metrics from the state. Series labelled with a job's name exist until the job ends.
 func (view *View) StateMetrics() []prometheus.Metric {
 	var out []prometheus.Metric
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
@@ -243,7 +241,7 @@ type enumValue struct {
 	name   string
 }
 
-// values returns the members of an enumeration but the unspecified one.
+// values returns the members of an enum, except the unspecified one.
 func values(d protoreflect.EnumDescriptor) []enumValue {
 	var out []enumValue
 	for i := range d.Values().Len() {
@@ -304,8 +302,8 @@ func (view *View) States() []StateRef {
 	return out
 }
 
-// sinkMetrics tells what waits for Kafka, by the names of jobs: one that has ended and
-// one that runs may have the same.
+// sinkMetrics returns the metrics of unpublished output, summed by job name, because an ended job and a running job may share a
+// name.
 func (view *View) sinkMetrics() (out []prometheus.Metric) {
 	type waiting struct{ units, bytes, problems uint64 }
 	var names []string

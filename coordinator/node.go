@@ -12,8 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applyRegisterNode records what a node says of itself. Another incarnation tells
-// that the process before it is gone with what it had in its memory.
+// applyRegisterNode records a node's description of itself. A new incarnation means that the node's previous process has died and
+// lost the state in its memory.
 func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *internalv1.CommandResult {
 	rec := &internalv1.Node{
 		NodeId: c.NodeId, Name: c.Name, ClientAddress: c.ClientAddress, Version: c.Version,
@@ -46,9 +46,8 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 	return &internalv1.CommandResult{}
 }
 
-// applyForgetNode drops the record of a former member. A subtask that it hosts
-// keeps its token: the node may serve until its operators have gone elsewhere. But
-// what state it alone has counts as lost.
+// applyForgetNode drops the record of a former member. Subtasks that it hosts keep their tokens, because the node may serve them
+// until their streams have moved. State that exists only on that node counts as lost.
 func (m *Machine) applyForgetNode(index uint64, c *internalv1.ForgetNode) *internalv1.CommandResult {
 	was := m.NodeRecord(c.NodeId)
 	m.nodes = slices.DeleteFunc(m.nodes, func(n *internalv1.Node) bool { return n.NodeId == c.NodeId })
@@ -62,7 +61,7 @@ func finishedThere(was *internalv1.Node) *holdfastv1.Error {
 		fmt.Sprintf("the process of node %s is gone, and with it what a subtask that has finished there sent to others", was.GetName()), "node", was.GetNodeId())
 }
 
-// NodeOf returns what a member registered, nil if it has not.
+// NodeOf returns a copy of a member's registration, or nil if it has not registered.
 func (view *View) NodeOf(id string) *internalv1.Node { return proto.CloneOf(view.NodeRecord(id)) }
 
 // NodeRecord returns the machine's own record of a node, or nil.
@@ -97,18 +96,17 @@ func (view *View) ClientAddresses() []string {
 	return out
 }
 
-// MemoryBackend is the name of the backend whose state is in the log, on every node.
-// The state of every other one is on the host of the subtask.
+// MemoryBackend is the name of the backend that keeps state in the log, on every node. All other backends keep state on the
+// subtask's host.
 const MemoryBackend = "memory"
 
-// oldNames are told beside the names that they stand for.
+// oldNames maps backends to their former names, which messages show next to the current ones.
 var oldNames = map[string]string{MemoryBackend: "jobmanager", "filesystem": "hashmap"}
 
 // OnHost reports whether the working state of a job is on the hosts of its subtasks.
 func OnHost(j jobState) bool { return j.Spec.GetStateBackend().GetName() != MemoryBackend }
 
-// checkBackend refuses a job whose backend a registered node does not have: each of
-// them may become the host of its subtasks.
+// checkBackend refuses a job whose backend is missing on any registered node, because any node may come to host its subtasks.
 func (m *Machine) checkBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	name := s.StateBackend.Name
 	if name == MemoryBackend {
@@ -131,7 +129,7 @@ func (m *Machine) checkBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// knownBackends lists what any registered node has.
+// knownBackends lists the backends that at least one registered node has.
 func (m *Machine) knownBackends() []string {
 	out := []string{MemoryBackend}
 	for _, n := range m.nodes {
@@ -141,7 +139,7 @@ func (m *Machine) knownBackends() []string {
 	return slices.Compact(out)
 }
 
-// commonBackends lists which of known every registered node has.
+// commonBackends lists the backends in known that every registered node has.
 func (m *Machine) commonBackends(known []string) []string {
 	return slices.DeleteFunc(slices.Clone(known), func(name string) bool {
 		return name != MemoryBackend && slices.ContainsFunc(m.nodes, func(n *internalv1.Node) bool { return !slices.Contains(n.StateBackends, name) })
@@ -159,9 +157,8 @@ func describeBackends(names []string) string {
 	return strings.Join(out, ", ")
 }
 
-// CheckpointIDStep is added to the checkpoint ids of a job when its cluster is
-// restored from a snapshot: the lost cluster continued after the snapshot, and an
-// id is used once (invariant 3). At one checkpoint in 10 ms it lasts a year.
+// CheckpointIDStep is added to the checkpoint ids of a job when its cluster is restored from a log snapshot. The lost cluster kept
+// running after the snapshot, and ids must never be reused (invariant 3). The step covers a year of checkpoints at one every 10 ms.
 const CheckpointIDStep = 1 << 32
 
 // Refound turns the state of a lost cluster into that of a new one, whose log continues after index. Whatever happened after the snapshot is
@@ -172,7 +169,7 @@ func (m *Machine) Refound(index uint64) {
 	for _, j := range m.jobs {
 		for _, s := range j.Sinks {
 			s.NodeId, s.Incarnation, s.Token = "", "", index
-			// What a person has said was about Kafka as it was then.
+			// The user's decision applied to the state of Kafka at that time.
 			s.Resolved, s.Problem = nil, nil
 		}
 		if Ended(j.Status) {
@@ -185,7 +182,7 @@ func (m *Machine) Refound(index uint64) {
 		ForSubtasks(j, func(_ vertexState, st subtaskState) {
 			switch {
 			case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
-				// It is done for good, but no stream of the lost cluster may find it.
+				// The subtask has finished permanently, but no stream of the lost cluster may match it.
 				st.NodeId, st.InstanceId, st.ProcessId = "", "", ""
 				m.setSession(st, "")
 			case st.Attempt != 0:

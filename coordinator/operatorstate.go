@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of the contents of all operator states of a subtask.
+// Limits on the total size of a subtask's operator states.
 const (
 	// MaxOperatorStateInLog is the limit on a subtask's operator state with the memory backend, where that state is part of the acknowledging log
 	// entry.
@@ -34,12 +34,12 @@ type DeclaredOperatorState struct {
 	Descriptor  *holdfastv1.OperatorStateDescriptor
 }
 
-// String names it for people.
+// String names the state for messages.
 func (d DeclaredOperatorState) String() string {
 	return fmt.Sprintf("operator state %q of operator %q", d.Descriptor.GetName(), d.OperatorUID)
 }
 
-// operatorStates lists those of a chain, in the order of the specification.
+// operatorStates lists the operator states of a chain, in the order of the specification.
 func operatorStates(j jobState, v vertexState) (out []DeclaredOperatorState) {
 	for _, o := range j.Spec.Operators {
 		if len(o.OperatorStates) == 0 || !slices.Contains(v.Chain, o.Uid) {
@@ -93,8 +93,8 @@ func InlineOperatorState(packed []byte) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: OperatorStateFormat, Format: OperatorStateFormat, Size: uint64(len(packed)), Inline: packed}
 }
 
-// checkInLog judges the parts that a subtask of the memory backend acks: its operator
-// state and what was in flight, inline.
+// checkInLog validates the parts that a subtask of the memory backend acks. They must be its operator state and its in-flight
+// records, both inline.
 func checkInLog(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	for _, h := range handles {
 		known := h == OperatorStatePart(handles) || h == InFlightPart(handles) // each once
@@ -108,7 +108,7 @@ func checkInLog(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 	return checkTotal(ref.Job, handles)
 }
 
-// Bounds of what attempts begin with of the operator state.
+// Limits on the operator state that attempts start with.
 const (
 	// MaxRestoredOperatorState is the limit on the operator state that one attempt starts with. With UNION state every attempt gets all elements,
 	// so it limits the sum over the chain's subtasks.
@@ -132,8 +132,8 @@ func UnionState(declared []DeclaredOperatorState) *DeclaredOperatorState {
 	return &declared[i]
 }
 
-// checkUnion refuses the part of a subtask with which the chain would have more than an
-// attempt can begin with: nobody could restore such a checkpoint.
+// checkUnion refuses a subtask's part if it would give the chain more operator state than an attempt can start with. Such a
+// checkpoint could not be restored.
 func checkUnion(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	own := OperatorStatePart(handles)
 	if own == nil {
@@ -143,8 +143,8 @@ func checkUnion(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 	if union == nil {
 		return nil
 	}
-	// What others have in the pending checkpoint, and in those after it, for which the
-	// end of a subtask counts that has acked this one before.
+	// Add up the other subtasks' sizes in the pending checkpoint, and in later checkpoints. The two differ for a subtask that
+	// finished after it acked.
 	acked, ended := uint64(0), uint64(0)
 	for _, a := range ref.Job.Pending.GetAcks() {
 		if isAckOf(ref.Vertex, a) && a.SubtaskId != ref.Subtask.Id {

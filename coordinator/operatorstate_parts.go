@@ -12,13 +12,13 @@ import (
 // DistributeOperatorStates returns the operator state that each of parallelism new subtasks starts with, given that of the old subtasks by
 // index (nil for none). It follows Flink's RoundRobinOperatorStateRepartitioner:
 //
-//   - SPLIT_DISTRIBUTE: the elements of all, old subtask by old subtask, in slices whose
-//     sizes differ by one at most. Who gets one more goes round from state to state. At
-//     the same parallelism every subtask keeps its own.
-//   - UNION: the elements of all, for each.
+//   - SPLIT_DISTRIBUTE: the elements of all old subtasks, in order, are divided into slices whose sizes differ by at most one.
+//     The subtasks that get an extra element rotate from state to state. At the same parallelism every subtask keeps its own
+//     elements.
+//   - UNION: every new subtask gets all elements.
 //   - BROADCAST: new subtask i gets the map of old subtask i modulo the old parallelism.
 //
-// It depends on its arguments alone. An error means that a content is damaged.
+// The result depends only on the arguments. An error means that a state's content is damaged.
 func DistributeOperatorStates(declared []DeclaredOperatorState, old []*holdfastv1.OperatorStates, parallelism int) ([][]*holdfastv1.OperatorState, error) {
 	out := make([][]*holdfastv1.OperatorState, parallelism)
 	first := 0
@@ -50,8 +50,7 @@ func DistributeOperatorStates(declared []DeclaredOperatorState, old []*holdfastv
 	return out, nil
 }
 
-// contentsOf returns what each old subtask has of a state, and that of those alone
-// that have it.
+// contentsOf returns the content of a state for each old subtask, and a second list without the subtasks that lack the state.
 func contentsOf(d DeclaredOperatorState, old []*holdfastv1.OperatorStates) (all, found [][]byte, err error) {
 	all = make([][]byte, len(old))
 	for i, o := range old {
@@ -69,8 +68,8 @@ func contentsOf(d DeclaredOperatorState, old []*holdfastv1.OperatorStates) (all,
 	return all, found, nil
 }
 
-// split deals elements out in slices, beginning with subtask first. It returns the
-// subtask at which the next state begins: the first one that got no odd element.
+// split divides elements into slices, starting with subtask first. It also returns the subtask at which the next state starts: the
+// first one that got no extra element.
 func split(old [][]byte, parallelism, first int) (out [][]byte, next int, err error) {
 	if len(old) == parallelism {
 		return old, first, nil
@@ -101,7 +100,7 @@ func split(old [][]byte, parallelism, first int) (out [][]byte, next int, err er
 	return out, (first + odd) % parallelism, nil
 }
 
-// toAll gives the elements of all to each.
+// toAll gives all elements to every new subtask.
 func toAll(old [][]byte, parallelism int) [][]byte {
 	var all []byte
 	for _, list := range old {
@@ -114,7 +113,7 @@ func toAll(old [][]byte, parallelism int) [][]byte {
 	return out
 }
 
-// copies deals one old map to each.
+// copies gives each new subtask a copy of one old map.
 func copies(old [][]byte, parallelism int) [][]byte {
 	out := make([][]byte, parallelism)
 	for i := range out {
@@ -130,7 +129,7 @@ func CheckOperatorStateContent(d *holdfastv1.OperatorStateDescriptor, content []
 	return err
 }
 
-// OperatorStateEntries counts the elements or entries of a content that was checked.
+// OperatorStateEntries counts the elements or entries in a state's content, which must have been validated.
 func OperatorStateEntries(d *holdfastv1.OperatorStateDescriptor, content []byte) uint64 {
 	n, _ := countOperatorState(d, content)
 	return uint64(n)
@@ -190,7 +189,7 @@ func PackOperatorStates(declared []DeclaredOperatorState, states []*holdfastv1.O
 	return packed, ""
 }
 
-// UnpackOperatorStates reads a part of a snapshot.
+// UnpackOperatorStates decodes the snapshot part that holds operator state.
 func UnpackOperatorStates(packed []byte) (*holdfastv1.OperatorStates, error) {
 	out := &holdfastv1.OperatorStates{}
 	if err := proto.Unmarshal(packed, out); err != nil {
@@ -204,7 +203,7 @@ func UnpackOperatorStates(packed []byte) (*holdfastv1.OperatorStates, error) {
 	return out, nil
 }
 
-// OperatorStateBytes returns the size of contents, as the bounds count it.
+// OperatorStateBytes returns the size of the states' contents, as counted against the limits.
 func OperatorStateBytes(states []*holdfastv1.OperatorState) (n int) {
 	for _, s := range states {
 		n += len(s.GetContent())

@@ -13,8 +13,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/limits.md). The machine keeps them and refuses jobs with too many
-// subtasks. Bytes are judged by the driver, which can afford to add up all jobs once a second; Apply could not do that for each flush.
+// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/limits.md). The machine keeps them and refuses jobs with
+// too many subtasks. Byte quotas are enforced by the driver, which can afford to add up all jobs once a second; Apply could not do
+// that for each flush.
 
 // The subjects of quotas are "cluster", or one of the two prefixes and a name. The name "*" stands for each job, or each user.
 const (
@@ -33,7 +34,7 @@ const (
 // MaxQuotas bounds the subjects that have a quota, and maxSubjectBytes the length of one.
 const MaxQuotas, maxSubjectBytes = 10_000, 1024
 
-// defaultQuotas hold unless an administrator has set others, in the order of their subjects.
+// defaultQuotas apply unless an administrator has replaced them. They are sorted by subject.
 var defaultQuotas = []*holdfastv1.Quota{
 	{Subject: ClusterSubject, LogBytes: proto.Uint64(1 << 30)},
 	{Subject: JobSubject + eachName, LogBytes: proto.Uint64(256 << 20)},
@@ -58,7 +59,7 @@ func findQuota(quotas []*holdfastv1.Quota, subject string) (index int, found boo
 	return slices.BinarySearchFunc(quotas, subject, func(q *holdfastv1.Quota, s string) int { return strings.Compare(q.Subject, s) })
 }
 
-// withQuota returns the quotas with the limits of another one in place of those that its subject had. It changes neither.
+// withQuota returns a copy of quotas in which q replaces the limits of its subject. It does not change its arguments.
 func withQuota(quotas []*holdfastv1.Quota, q *holdfastv1.Quota, clear bool) []*holdfastv1.Quota {
 	next := &holdfastv1.Quota{}
 	quotas = slices.Clone(quotas)
@@ -95,7 +96,8 @@ func (m *Machine) applySetQuota(c *internalv1.SetQuota) *internalv1.CommandResul
 	return res
 }
 
-// grantWhatIsInUse keeps the default quotas from suspending jobs that ran before there were any: they may grow to twice their size.
+// grantWhatIsInUse keeps the default quotas from suspending jobs that ran before quotas existed, by allowing those jobs twice their
+// current size.
 func (m *Machine) grantWhatIsInUse() {
 	grant := func(subject string, used uint64) {
 		if 2*used > m.QuotaLimit(subject, logBytes) {
@@ -196,7 +198,8 @@ func SubjectText(subject string) string {
 	return "the job"
 }
 
-// RaiseCommand returns the command line that raises a quota. It has placeholders, so that no name of a user's choice gets into a shell.
+// RaiseCommand returns the command line that raises a quota. It uses placeholders, so that user-chosen names are never pasted into
+// a shell.
 func RaiseCommand(u *holdfastv1.Usage) string {
 	subject, value := u.Subject, "SIZE"
 	if kind, _, named := strings.Cut(subject, ":"); named {

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// resources are those that have quotas.
+// resources lists the resources that have quotas.
 var resources = []holdfastv1.Resource{logBytes, storageBytes, subtaskCount}
 
 // CountedJobs yields the jobs that count against quotas: the current generation of each job that has not ended.

@@ -9,11 +9,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The subtasks of a region have one attempt together: one entry assigns all of them, and what ends that of one ends those of
-// the others (rule X1 of docs/exchange.md). So the index of that entry is the fencing token of each, and tells records of one
-// attempt from those of another.
+// The subtasks of a region share one attempt: a single log entry assigns all of them, and when one attempt ends, all end (rule X1
+// of docs/exchange.md). The index of that entry is therefore the fencing token of each subtask, and distinguishes the records of
+// different attempts.
 
-// ForRegion visits the subtasks of a vertex's region, those of the vertex too; none if it is in no region.
+// ForRegion visits all subtasks in the region of a vertex, including the vertex's own. It visits none if the vertex is in no
+// region.
 func ForRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 	if v.Region == 0 {
 		return
@@ -42,7 +43,8 @@ func FinishedForGood(j jobState) func(vertexState, subtaskState) bool {
 	}
 }
 
-// endRegion ends the attempts of the rest of a subtask's region with its own. They did not fail, and wait.
+// endRegion ends the attempts of the other subtasks in a subtask's region. They do not count as failed, and wait to be assigned
+// again.
 func (m *Machine) endRegion(index uint64, ref SubtaskRef) {
 	ForRegion(ref.Job, ref.Vertex, func(_ vertexState, st subtaskState) {
 		if st != ref.Subtask {
@@ -51,8 +53,8 @@ func (m *Machine) endRegion(index uint64, ref SubtaskRef) {
 	})
 }
 
-// endRegionsOf ends the regions that go on and of which a subtask has finished on a node whose process is gone: that process
-// may not have brought all that the subtask put out to the others.
+// endRegionsOf ends the running regions that have a finished subtask on a node whose process has died. That process may not have
+// delivered all of the subtask's output to the other subtasks.
 func (m *Machine) endRegionsOf(index uint64, node string, timeMs int64, why *holdfastv1.Error) {
 	for _, j := range m.jobs {
 		if !Assignable(j.Status) || !slices.ContainsFunc(j.Vertices, func(v vertexState) bool { return v.Region != 0 }) {
@@ -76,7 +78,8 @@ func (m *Machine) loseRegion(index uint64, ref SubtaskRef, why *holdfastv1.Error
 	m.touch(ref.Job)
 }
 
-// applyLoseOfRegion is applyLose for a subtask of a region. One that has finished counts as running as long as others do.
+// applyLoseOfRegion is applyLose for a subtask of a region. A finished subtask counts as running as long as others in its region
+// run.
 func (m *Machine) applyLoseOfRegion(index uint64, ref SubtaskRef, c *internalv1.LoseSubtask) *internalv1.CommandResult {
 	running := func(ref SubtaskRef, token uint64) bool {
 		return ref.Subtask != nil && ref.Subtask.FencingToken == token && Assignable(ref.Job.Status) &&
@@ -98,8 +101,9 @@ func (m *Machine) applyLoseOfRegion(index uint64, ref SubtaskRef, c *internalv1.
 	return m.answer(ref.Subtask, nil)
 }
 
-// countEnds counts the ends of attempts whose processes died. A process may have had several records in hand, of which one ended it: at
-// most one is passed over for each death, and one that came on an edge first, since sources are ahead of the subtasks behind them.
+// countEnds counts the attempts that ended because their processes died. A process may have been handling several records, only one
+// of which killed it. At most one record is blamed for each death, preferably one that arrived on an edge, since sources run ahead
+// of their downstream subtasks.
 func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs int64) (SubtaskRef, *holdfastv1.Error) {
 	behindEdges := m.Has(feature.FatalAfterEdges)
 	if behindEdges {
@@ -128,8 +132,8 @@ func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs i
 	return SubtaskRef{}, nil
 }
 
-// takesFromOthers reports whether the process of a subtask also runs one of the region that gets its records on edges. If it dies
-// that one may have done it, and no record of a source is to be blamed: in the end it would be left out.
+// takesFromOthers reports whether a subtask's process also runs a subtask of the same region that receives records on edges. If the
+// process dies, that subtask may be the cause, so no source record may be blamed: a blamed record is eventually skipped.
 func takesFromOthers(j jobState, ref SubtaskRef) (yes bool) {
 	ForRegion(j, ref.Vertex, func(v vertexState, st subtaskState) {
 		yes = yes || !hasSource(v) && st.ProcessId == ref.Subtask.ProcessId

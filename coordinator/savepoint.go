@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// beginName tells apart the calls that begin a checkpoint.
+// beginName returns the name of the call that began a checkpoint.
 func beginName(c *internalv1.BeginCheckpoint) string {
 	switch {
 	case c.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE:
@@ -21,8 +21,7 @@ func beginName(c *internalv1.BeginCheckpoint) string {
 	return "begin"
 }
 
-// savepointDirectory returns where the savepoint goes that a command begins; "" for a
-// checkpoint.
+// savepointDirectory returns the target directory of the savepoint that a command begins, or "" for a checkpoint.
 func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) (string, *holdfastv1.Error) {
 	known := c.Then >= 0 && c.Then <= holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
 	savepoint := c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
@@ -40,7 +39,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	case c.SavepointDirectory != "":
 		url, ok := specv1.Directory(c.SavepointDirectory)
 		switch {
-		case m.Has(feature.NormalizedSpecs): // the node that was asked has judged it
+		case m.Has(feature.NormalizedSpecs): // the receiving node has validated it
 			return c.SavepointDirectory, nil
 		case !ok:
 			return "", Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
@@ -54,8 +53,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	return j.Spec.Checkpoint.SavepointDirectory, nil
 }
 
-// mayBeginSavepoint bounds the savepoints that wait to be written: each keeps its
-// checkpoint.
+// mayBeginSavepoint limits the savepoints that wait to be written, because each one keeps its checkpoint retained.
 func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 	waiting := 0
 	for _, c := range j.History {
@@ -70,8 +68,8 @@ func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 		fmt.Sprintf("%d savepoints of job %q are still to be written; wait for them (`holdfast checkpoints` shows which)", waiting, j.Spec.Name))
 }
 
-// savesNewest reports whether a savepoint is made of the newest completed checkpoint: of a job that does not run, whatever keeps
-// it from running. Below version 4 it has to be suspended, or to wait for a restart.
+// savesNewest reports whether a savepoint is made from the newest completed checkpoint, which is the case for any job that is not
+// running. Below cluster version 4, the job must be suspended or waiting for a restart.
 func (m *Machine) savesNewest(j jobState, c *internalv1.BeginCheckpoint) bool {
 	if c.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || !m.Has(feature.IdleSavepoints) ||
 		j == nil || !CheckpointsEnabled(j) || j.Pending != nil || j.Stopping {
@@ -81,7 +79,7 @@ func (m *Machine) savesNewest(j jobState, c *internalv1.BeginCheckpoint) bool {
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || Assignable(j.Status) && anyFailed(j) || waits
 }
 
-// saveNewest makes that checkpoint a savepoint, which is then written like any other.
+// saveNewest turns the newest completed checkpoint into a savepoint, which is then written like any other.
 func (m *Machine) saveNewest(index uint64, j jobState, c *internalv1.BeginCheckpoint) *internalv1.CommandResult {
 	directory, e := m.savepointDirectory(j, c)
 	chk := completedCheckpoint(j)
@@ -108,8 +106,8 @@ func (m *Machine) saveNewest(index uint64, j jobState, c *internalv1.BeginCheckp
 	return &internalv1.CommandResult{CheckpointId: chk.Id}
 }
 
-// saveRestored answers with the savepoint that the job began from: it has no other state yet. From now on that is the user's,
-// also where the job had claimed it.
+// saveRestored answers with the savepoint that the job started from, because the job has no other state yet. The user owns that
+// savepoint from now on, even if the job had claimed it.
 func (m *Machine) saveRestored(index uint64, j jobState, c *internalv1.BeginCheckpoint, directory string) *internalv1.CommandResult {
 	chk := &holdfastv1.Checkpoint{
 		Id: j.NextCheckpointId, Status: holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED, Kind: c.Kind, Then: c.Then, Trigger: c.Trigger,
@@ -143,8 +141,8 @@ func stopStatus(j jobState) holdfastv1.JobStatus {
 	return holdfastv1.JobStatus_JOB_STATUS_FINISHED
 }
 
-// stopFailed lets a job go on whose savepoint could not be written. Its clients
-// process nothing after the cut, so each subtask begins again from there.
+// stopFailed resumes a job whose final savepoint could not be written. Its clients processed nothing after the cut, so each subtask
+// restarts from there.
 func (m *Machine) stopFailed(index uint64, j jobState) {
 	j.Stopping, j.StopCancels = false, false
 	if !Assignable(j.Status) {
@@ -174,19 +172,19 @@ func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfas
 	return holdfastv1.OperationStatus_OPERATION_STATUS_COMPLETED, nil
 }
 
-// A job without checkpoints is cut for savepoints alone: the state as it is, and the positions, which nobody else knows. What
-// such a cut has is kept until the savepoint is written; no attempt begins from its state.
+// A job without periodic checkpoints takes a checkpoint only for a savepoint. It captures the current state and the source
+// positions, which only the processes know. It is kept until the savepoint is written, and no attempt restores its state.
 
-// filesThreshold is up to which size hosts leave the state of such a cut in the log.
+// filesThreshold is the size up to which hosts keep the state of such a checkpoint in the log.
 const filesThreshold = 20 << 10
 
-// cutsWithout reports whether a checkpoint may be taken of a job that runs without them.
+// cutsWithout reports whether a command may begin a checkpoint of a job that has periodic checkpoints disabled.
 func (m *Machine) cutsWithout(c *internalv1.BeginCheckpoint) bool {
 	return m.Has(feature.WaitingSavepoints) &&
 		(c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || c.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)
 }
 
-// standAt notes that nothing is processed behind a cut, so that the next attempts read on from there if the job continues.
+// standAt records that a job has processed nothing after a cut, so that its next attempts read from there if the job continues.
 func standAt(j jobState, c *holdfastv1.Checkpoint) {
 	if CheckpointsEnabled(j) || !stops(c) {
 		return
@@ -198,7 +196,7 @@ func standAt(j jobState, c *holdfastv1.Checkpoint) {
 	})
 }
 
-// stands reports whether subtasks stand at a cut.
+// stands reports whether any subtask is paused at a cut.
 func stands(j jobState) (found bool) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.StandsAt != 0 })
 	return found
@@ -245,8 +243,7 @@ func metadataDue(j jobState, c *holdfastv1.Checkpoint) bool {
 	return c.Retained && stays && c.ExternalPath == "" && j.Spec.Checkpoint.GetDirectory() != ""
 }
 
-// applyRecordExport records what became of an export. The checkpoint stands
-// whatever that is.
+// applyRecordExport records the result of an export. The checkpoint stays valid even if the export failed.
 func (m *Machine) applyRecordExport(index uint64, c *internalv1.RecordExport) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil {
@@ -265,8 +262,8 @@ func (m *Machine) applyRecordExport(index uint64, c *internalv1.RecordExport) *i
 	return m.metadataWritten(j, chk, c)
 }
 
-// metadataWritten takes the export of a checkpoint itself. One that failed stays
-// due; one that comes when the checkpoint is subsumed goes with it.
+// metadataWritten records the export of a checkpoint's _metadata. A failed export is retried. Metadata that is written after the
+// checkpoint was subsumed is deleted with it.
 func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
 	switch {
 	case !chk.Retained:
@@ -289,8 +286,7 @@ func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *int
 	return &internalv1.CommandResult{}
 }
 
-// savepointWritten takes the end of a savepoint, once. With it a job that was
-// stopped ends, or goes on if there is no savepoint.
+// savepointWritten records the result of a savepoint, once. A job that was stopping then ends, or resumes if the savepoint failed.
 func (m *Machine) savepointWritten(index uint64, j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
 	switch {
 	case chk.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT:

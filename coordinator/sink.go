@@ -9,11 +9,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Output of the guarantee EXACTLY_ONCE (docs/exactly-once.md). A job has one record for
-// each subtask of a Kafka sink, and one for each other sink. Units come with completed checkpoints, and go when they are published.
+// This file handles EXACTLY_ONCE output (docs/exactly-once.md). A job has one sink record for each subtask of a Kafka sink, and one
+// for each other sink. Completed checkpoints add units of output to these records, and publishing removes them.
 
-// MaxUnits is how many entries, units or packs, may wait in a sink before no periodic
-// checkpoint begins.
+// MaxUnits is how many entries (units or packs) may wait in a sink before periodic checkpoints are held back.
 const MaxUnits = 1024
 
 // OutputFormat is the value of StateHandle.format for sink output.
@@ -27,12 +26,12 @@ func SinkID(jobID, operatorUID string, index uint32) string {
 	return fmt.Sprintf("%s/%s/%d", jobID, operatorUID, index)
 }
 
-// exactlyOnce reports whether the hosts publish what an operator gets.
+// exactlyOnce reports whether an operator is a sink whose output the hosts publish.
 func exactlyOnce(o *holdfastv1.Operator) bool {
 	return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 }
 
-// sinksOf lists such sinks of a chain, in the order of the specification.
+// sinksOf lists the exactly-once sinks of a chain, in the order of the specification.
 func sinksOf(j jobState, v vertexState) (out []*holdfastv1.Operator) {
 	for _, o := range j.Spec.Operators {
 		if exactlyOnce(o) && slices.Contains(v.Chain, o.Uid) {
@@ -42,7 +41,7 @@ func sinksOf(j jobState, v vertexState) (out []*holdfastv1.Operator) {
 	return out
 }
 
-// hasOutput reports whether a subtask emits what hosts publish.
+// hasOutput reports whether a subtask has a sink whose output the hosts publish.
 func hasOutput(ref SubtaskRef) bool { return len(sinksOf(ref.Job, ref.Vertex)) > 0 }
 
 // Resumable reports whether another stream may continue an attempt. That requires an attempt with nothing tied to its stream: no working state
@@ -51,7 +50,7 @@ func Resumable(ref SubtaskRef) bool {
 	return !OnHost(ref.Job) && !hasOutput(ref) && ref.Vertex.Region == 0
 }
 
-// makeSinks makes the records of a job's own sinks, after those that it took over.
+// makeSinks creates the records of a job's own sinks, after the records of the sinks that it took over.
 func makeSinks(j jobState) {
 	for _, o := range j.Spec.Operators {
 		if !exactlyOnce(o) {
@@ -78,7 +77,7 @@ func sinkOf(j jobState, id string) sinkState {
 // IsTakenOver reports whether a sink came from a job that this one was restored from. Such a sink keeps that job's specification.
 func IsTakenOver(s sinkState) bool { return s.Spec != nil }
 
-// sinkSpec returns what a sink publishes with.
+// sinkSpec returns the specification that a sink currently publishes with.
 func sinkSpec(j jobState, s sinkState) *holdfastv1.SinkSpec {
 	if s.Redirected != nil {
 		return s.Redirected
@@ -94,13 +93,13 @@ func sinkSpec(j jobState, s sinkState) *holdfastv1.SinkSpec {
 	return nil
 }
 
-// lineage returns the job that a sink was made for.
+// lineage returns the id of the job that created a sink.
 func lineage(sinkID string) string {
 	job, _, _ := strings.Cut(sinkID, "/")
 	return job
 }
 
-// newestUnit returns the end of a sink's sequence, 0 for none.
+// newestUnit returns the checkpoint of the last unit in a sink's sequence, or 0 if there is none.
 func newestUnit(s sinkState) uint64 {
 	if n := len(s.Units); n > 0 {
 		return s.Units[n-1].CheckpointId
@@ -108,7 +107,7 @@ func newestUnit(s sinkState) uint64 {
 	return s.Published
 }
 
-// newestHash returns the hash of a sink's whole sequence; nil for none, or where it is not known.
+// newestHash returns the hash of a sink's whole sequence, or nil if the sequence is empty or the hash is unknown.
 func newestHash(s sinkState) []byte {
 	if n := len(s.Units); n > 0 {
 		return s.Units[n-1].SequenceSha256
@@ -126,8 +125,7 @@ func Publishes(j jobState, s sinkState) bool {
 	return !Ended(j.Status) || len(s.Units) > 0
 }
 
-// outputWaits reports whether a job has sinks that are not finished. What they need stays,
-// whatever became of the job.
+// outputWaits reports whether a job has unfinished sinks. Their files and records are kept even after the job has ended.
 func outputWaits(j jobState) bool {
 	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return IsTakenOver(s) || len(s.Units) > 0 })
 }

@@ -10,14 +10,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// What a person decides about output that waits and that nobody takes where it is to go (rule E16 of
-// docs/exactly-once.md; stateserver/connector/kafka/DESIGN.md has the cases).
+// This file applies the user's decisions about waiting output that its target does not accept (rule E16 of docs/exactly-once.md;
+// stateserver/connector/kafka/DESIGN.md lists the cases).
 
-// maxDiscarded bounds the records of one unit that are given up one by one: they are in the log, and in each snapshot.
+// maxDiscarded limits the individually discarded records of one unit, because the log and every snapshot list them.
 const maxDiscarded = 10_000
 
-// applyRedirectSink gives a sink other topics or other properties. The sink has another token from here on, so that nothing
-// that was on its way to the old ones is recorded.
+// applyRedirectSink changes the topics or properties of a sink. The sink gets a new token, so that no publication still in progress
+// to the old target is recorded.
 func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *internalv1.CommandResult {
 	key := requestKey("redirect-sink", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -40,20 +40,20 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 	return m.decided(index, key, j, s)
 }
 
-// redirect gives a sink another place. What is published under the marker of the old one counts there, too.
+// redirect points a sink at a new target. Output that was published under the old target's marker still counts as published.
 func redirect(s sinkState, old, spec *holdfastv1.SinkSpec) {
 	switch first := old.Topics[0]; {
 	case !s.Opened && !s.OpenedUnknown && s.Published == 0:
 	case MarkerPlace(old) != MarkerPlace(spec):
 		s.Resolved, s.Opened, s.OpenedUnknown = proto.Uint64(s.Published), true, false
-		s.MarkerTopics = nil // on the new brokers there are none, and asking may need rights that nobody has there
+		s.MarkerTopics = nil // the new brokers have no such topics, and the sink may lack permission to look for them
 	case !Gathered(old) && first != spec.Topics[0] && !slices.Contains(s.MarkerTopics, first):
 		s.MarkerTopics = append(slices.Clip(s.MarkerTopics), first)
 	}
 	s.Redirected = spec
 }
 
-// applyDiscardOutput gives up output that waits: all up to a checkpoint, or records of one.
+// applyDiscardOutput discards waiting output: everything up to a checkpoint, or single records of one checkpoint.
 func (m *Machine) applyDiscardOutput(index uint64, c *internalv1.DiscardOutput) *internalv1.CommandResult {
 	key := requestKey("discard-output", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -71,7 +71,7 @@ func (m *Machine) applyDiscardOutput(index uint64, c *internalv1.DiscardOutput) 
 	return m.decided(index, key, j, s)
 }
 
-// decided lets another publisher begin with what a person has said.
+// decided records a user's decision, and lets a new publisher start with it.
 func (m *Machine) decided(index uint64, key string, j jobState, s sinkState) *internalv1.CommandResult {
 	s.Problem, s.Token = nil, index
 	m.settleSinks(j)
@@ -91,7 +91,8 @@ func (m *Machine) waitingSink(job, sink string) (j jobState, s sinkState, e *hol
 	return j, s, nil
 }
 
-// discardUnits counts units as published, up to a checkpoint. A sink that was taken over is finished with its last one.
+// discardUnits marks the units up to a checkpoint as published. A sink that was taken over is finished when its last unit is
+// discarded.
 func (m *Machine) discardUnits(j jobState, s sinkState, checkpoint uint64) *holdfastv1.Error {
 	through := slices.IndexFunc(s.Units, func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId > checkpoint })
 	if through < 0 {
@@ -147,8 +148,8 @@ func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv
 	return nil
 }
 
-// inherit lets a sink that is taken over go where it was redirected to since the snapshot, without what was discarded since.
-// The newest of its records stands last.
+// inherit applies to a taken-over sink the redirections and discards that happened after the snapshot. same lists the sink's other
+// records, newest last.
 func inherit(s sinkState, same []sinkState) {
 	for _, was := range same {
 		if was.Redirected != nil {

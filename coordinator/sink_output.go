@@ -9,12 +9,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxOutputInline bounds what a job has of output in the log: what was acked for the
-// pending checkpoint, and the units that wait for their publishers.
+// maxOutputInline limits a job's output in the log: the output acked for the pending checkpoint, plus the units that wait to be
+// published.
 const maxOutputInline = 64 << 20
 
-// applyAckOutput takes what a subtask put out up to the cut of the pending checkpoint,
-// or a part of it. The first one that is complete stands.
+// applyAckOutput records all or part of the output that a subtask emitted before the barrier of the pending checkpoint. Only the
+// first complete ack counts.
 func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if r := m.judgeOutput(ref, c); r != nil {
@@ -50,8 +50,8 @@ func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandRes
 	return res
 }
 
-// judgeOutput judges by token and checkpoint; nil says that it may be taken. What stands
-// already is answered as it was, also when its checkpoint has completed.
+// judgeOutput validates the token and the checkpoint of an output ack, and returns nil if it may be applied. A repeated ack gets
+// the same answer as the first, even after its checkpoint has completed.
 func (m *Machine) judgeOutput(ref SubtaskRef, c *internalv1.AckOutput) *internalv1.CommandResult {
 	switch {
 	case ref.Subtask == nil:
@@ -79,8 +79,8 @@ func outputOf(j jobState, subtask uint64) *internalv1.AckedOutput {
 	return nil
 }
 
-// joinOutputs adds outputs after those that came before, which stay as they are. A
-// content that is cut goes on in the first one of the next part.
+// joinOutputs appends more to have, without changing the existing outputs. A content that was split continues in the first output
+// of the next part.
 func joinOutputs(have, more []*internalv1.SinkOutputHandle) []*internalv1.SinkOutputHandle {
 	if len(have) == 0 || len(more) == 0 {
 		return append(slices.Clip(have), more...)
@@ -104,7 +104,7 @@ func outputInline(outputs []*internalv1.SinkOutputHandle) (n uint64) {
 	return n
 }
 
-// checkOutputSize bounds what a subtask and its job have of output in the log.
+// checkOutputSize enforces the limits on the output that a subtask and its job keep in the log.
 func checkOutputSize(ref SubtaskRef, all []*internalv1.SinkOutputHandle, more uint64) *holdfastv1.Error {
 	where := fmt.Sprintf("subtask %d of %q", ref.Subtask.Index, ref.Vertex.OperatorUid)
 	const remedy = "set a directory (execution.checkpointing.dir), or take checkpoints more often"
@@ -124,8 +124,8 @@ func checkOutputSize(ref SubtaskRef, all []*internalv1.SinkOutputHandle, more ui
 	return nil
 }
 
-// checkOutputs judges the whole output of a subtask for a checkpoint: one for each sink,
-// in their order, in files of this attempt and this checkpoint or inline.
+// checkOutputs validates a subtask's complete output for a checkpoint. There must be one output for each sink, in order, either
+// inline or in files of this attempt and checkpoint.
 func checkOutputs(ref SubtaskRef, checkpoint uint64, all []*internalv1.SinkOutputHandle) *holdfastv1.Error {
 	sinks := sinksOf(ref.Job, ref.Vertex)
 	if len(all) != len(sinks) {
@@ -139,7 +139,7 @@ func checkOutputs(ref SubtaskRef, checkpoint uint64, all []*internalv1.SinkOutpu
 	return nil
 }
 
-// checkOutput tells what is wrong with the output for a sink of this number.
+// checkOutput validates the output for the sink with the given number, and describes the problem if there is one.
 func checkOutput(ref SubtaskRef, checkpoint uint64, number int, uid string, o *internalv1.SinkOutputHandle) string {
 	h := o.GetContent()
 	switch {

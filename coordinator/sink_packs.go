@@ -25,7 +25,7 @@ func PackFile(token, last uint64, unique string) string {
 	return SharedDir + FilePrefix(token, last, 0) + packName + unique
 }
 
-// packMayCome reports whether a file is a pack that may yet be recorded, so that it is no orphan.
+// packMayCome reports whether a file is a pack that may still be recorded, and is therefore not an orphan.
 func packMayCome(j jobState, file string) bool {
 	token, last, _, _ := parseFile(file)
 	return strings.HasPrefix(file, PackFile(token, last, "")) &&

@@ -11,9 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// applyAssignPublishers gives sinks to processes of nodes, each with the index of this
-// entry as its token (rule E14). What has a publisher of which the proposer did not know
-// is left alone.
+// applyAssignPublishers assigns sinks to node processes, with the index of this entry as their token (rule E14). It skips a sink
+// whose publisher has changed since the proposal.
 func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublishers) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil {
@@ -39,8 +38,8 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 	return &internalv1.CommandResult{FencingToken: index}
 }
 
-// applyRecordSink records what a publisher found or did. It is judged by the token of its
-// assignment; what is recorded already is answered and changes nothing.
+// applyRecordSink records what a publisher found or did. The token must be that of the current assignment. A repeated command
+// succeeds and changes nothing.
 func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	s := sinkOf(j, c.SinkId)
@@ -84,9 +83,8 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 	return &internalv1.CommandResult{FencingToken: s.Token}
 }
 
-// published records that everything of a sink up to a unit is in the topics. It only
-// rises, and only to a unit that there is; or, where another job goes on with the sink,
-// to anything after the border.
+// published records that a sink's output up to a unit is published. The position only rises, and must be an existing unit. If
+// another job continues the sink, it may also be any checkpoint after the border.
 func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (e *holdfastv1.Error, changed bool) {
 	n := c.GetPublished()
 	known := IsTakenOver(s) && n >= s.Border || EntryOf(s.Units, n) >= 0
@@ -107,7 +105,7 @@ func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (
 		s.PublishedSequenceSha256 = s.Units[through-1].SequenceSha256
 	}
 	m.releaseUnits(j, s, s.Units[:through])
-	// Whoever looks at the units goes on to see them.
+	// Copy, so that readers of the old slice still see their units.
 	s.Units = slices.Clone(s.Units[through:])
 	s.Published, s.RejectedRows, s.DroppedFields = n, s.RejectedRows+c.RejectedRows, s.DroppedFields+c.DroppedFields
 	m.countRejected(j, s.OperatorUid, c.RejectedRows)
@@ -115,21 +113,21 @@ func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (
 	return nil, true
 }
 
-// opened records that the beginning of a sink is marked, for every job that publishes for
-// it: none of them writes that marker again.
+// opened records that a sink's initial marker is written. It does so for every job that publishes for the sink, so that none writes
+// that marker again.
 func (m *Machine) opened(s sinkState) {
 	if s.Opened {
 		return
 	}
 	for _, x := range m.sinksOfID(s.Id) {
-		if proto.Equal(x.Redirected, s.Redirected) { // else its marker is elsewhere
+		if proto.Equal(x.Redirected, s.Redirected) { // a sink with another target has its own marker
 			x.Opened = true
 		}
 	}
 }
 
-// closed records that nobody publishes for a sink any more: it was taken over, or somebody
-// outside this cluster has taken it over from a job that has ended.
+// closed records that a sink is closed to further publishing. Either this job took it over and has finished it, or the job has
+// ended and a job outside this cluster has taken the sink over.
 func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed bool) {
 	switch {
 	case IsTakenOver(s):
@@ -143,8 +141,8 @@ func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed 
 	return nil, true
 }
 
-// dropTakenOver takes a sink that was taken over from the record. Decided: by what a person said of it the marker at its first
-// place does not show that it is finished, so the job that it was made for remembers.
+// dropTakenOver removes a taken-over sink from the job's record. decided is set if, because of a user's decision, the marker at the
+// original target does not show that the sink is finished; the job that created the sink then remembers that.
 func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	j.Sinks = slices.DeleteFunc(slices.Clone(j.Sinks), func(x sinkState) bool { return x == s })
 	if from := m.byID[lineage(s.Id)]; from != nil && s.Close && decided {
@@ -153,8 +151,7 @@ func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	}
 }
 
-// settleSinks takes sinks that are finished from the record, and lets go of what an ended
-// job kept for them.
+// settleSinks removes finished sinks from the job's record, and releases the files that an ended job kept for them.
 func (m *Machine) settleSinks(j jobState) {
 	done := func(s sinkState) bool { return IsTakenOver(s) && !s.Close && s.Published >= s.Border }
 	if slices.ContainsFunc(j.Sinks, done) {
@@ -166,9 +163,8 @@ func (m *Machine) settleSinks(j jobState) {
 	m.touch(j)
 }
 
-// applyResolveSink takes a person's word for what the marker of a sink would say. The
-// publisher writes that marker again (rule E13). It has another token from here on, so that
-// nothing it said before changes this.
+// applyResolveSink accepts the user's statement of what a sink's lost marker said. The publisher then rewrites the marker (rule
+// E13). The sink gets a new token, so that earlier reports of the publisher cannot override the statement.
 func (m *Machine) applyResolveSink(index uint64, c *internalv1.ResolveSink) *internalv1.CommandResult {
 	key := requestKey("resolve-sink", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -199,10 +195,9 @@ func (m *Machine) applyResolveSink(index uint64, c *internalv1.ResolveSink) *int
 	return res
 }
 
-// handedOut reports whether the units of a sink may be published: those of the jobs that
-// came before are finished first (rule E14), and they stand first in the record.
+// handedOut reports whether the units of a sink may be published now. The sinks of earlier jobs must finish first (rule E14); they
+// come first in the job's record.
 func handedOut(j jobState, s sinkState) bool { return lineage(s.Id) == lineage(j.Sinks[0].Id) }
 
-// sinkTokenIsCurrent reports whether a publisher is the one that a sink was given to last
-// (rule E14).
+// sinkTokenIsCurrent reports whether a token belongs to the most recent publisher of a sink (rule E14).
 func sinkTokenIsCurrent(s sinkState, token uint64) bool { return token != 0 && s.Token == token }

@@ -11,17 +11,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A snapshot has output that was not published when it was written. A job that is restored
-// from it finishes the sinks of the job that made it, under their own ids and up to the
-// snapshot, before it publishes anything itself (rule E15).
+// A snapshot may contain output that was unpublished when it was written. A job restored from the snapshot first finishes the
+// original job's sinks, under their original ids and up to the snapshot. Only then does it publish its own output (rule E15).
 
-// forks reports whether the job that made a snapshot goes on beside the restored one.
+// forks reports whether the job that wrote a snapshot keeps running alongside the restored job.
 func forks(r *internalv1.Restore) bool {
 	return r.From.GetOutputMode() == holdfastv1.OutputMode_OUTPUT_MODE_FORK
 }
 
-// checkOutputMode refuses a restore that leaves open who publishes what the snapshot has.
-// Whether the job that made it has ended the machine knows of its own jobs alone.
+// checkOutputMode refuses a restore that leaves unclear which job publishes the snapshot's output. The machine knows whether the
+// original job has ended only if that job ran in this cluster.
 func (m *Machine) checkOutputMode(r *internalv1.Restore) *holdfastv1.Error {
 	if e := m.checkSinkSnapshots(r); e != nil || len(r.Sinks) == 0 {
 		return e
@@ -45,7 +44,7 @@ func (m *Machine) checkOutputMode(r *internalv1.Restore) *holdfastv1.Error {
 	return m.checkUnfinished(r, from)
 }
 
-// checkHeir judges a restore of a job whose sinks another restore has taken over.
+// checkHeir validates a restore from a job whose sinks another restored job has already taken over.
 func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	units := slices.ContainsFunc(r.Sinks, func(s *holdfastv1.SinkSnapshot) bool { return len(s.Units) > 0 })
 	if from.GetOutputHeir() != "" && r.CheckpointId > from.OutputBorder && units {
@@ -62,7 +61,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 			return restoreRefused(heir.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and job %q (%s), which was restored from the same job, has taken them over and is %s; end that job first (`holdfast stop` keeps its state), or use --fork to let both continue",
 				Quote(r.From.Path), heir.Spec.Name, heir.JobId, statusName(heir.Status)))
 		case outputWaits(heir):
-			// Its publishers continue, and would publish after what the new job does.
+			// Its publishers are still working, and would publish after the new job's output.
 			return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 				fmt.Sprintf("job %q (%s), which was restored from the same job, is %s and has yet to publish its output; try again when it has (`holdfast sink list` shows it, `holdfast sink discard` gives it up), restore from the newest checkpoint of that job, or use --fork",
 					heir.Spec.Name, heir.JobId, statusName(heir.Status)), "job_id", heir.JobId)
@@ -71,8 +70,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 	return nil
 }
 
-// goesOnWith reports whether a job was restored from another one to go on in its place,
-// directly or by way of others that did.
+// goesOnWith reports whether j was restored to replace the job from, directly or through other replacements.
 func (view *View) goesOnWith(j jobState, from string) bool {
 	for range view.jobs { // a chain is no longer
 		if j.GetRestore() == nil || forks(j.Restore) {
@@ -106,8 +104,7 @@ func (view *View) RepeatedOutput(jobID string) []string {
 		"Upserts converge, but appended rows, files and Kafka records repeat", start, start+1, last)}
 }
 
-// checkUnfinished refuses to close sinks that a third job has yet to finish: it might have
-// further to go.
+// checkUnfinished refuses to close sinks that a third job has not finished, because that job may have more output to publish.
 func (m *Machine) checkUnfinished(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	ids := map[string]bool{}
 	for _, s := range r.Sinks {
@@ -128,7 +125,7 @@ func restoreRefused(jobID, why string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, why, "job_id", jobID)
 }
 
-// checkSinkSnapshots refuses what no manifest has.
+// checkSinkSnapshots refuses sink snapshots that no valid manifest could contain.
 func (m *Machine) checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
 	ids := map[string]bool{}
 	ok := r.From.OutputMode >= 0 && r.From.OutputMode <= holdfastv1.OutputMode_OUTPUT_MODE_FORK
@@ -147,8 +144,8 @@ func (m *Machine) checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the sinks of the restore do not come from a snapshot", "field", "restore")
 }
 
-// takeOverSinks gives a new job the sinks of the snapshot that it begins from. From then on
-// the job that made the snapshot, if it has ended and is known here, has none.
+// takeOverSinks gives a new job the sinks of the snapshot that it starts from. If the job that wrote the snapshot has ended in this
+// cluster, it loses those sinks.
 func (m *Machine) takeOverSinks(j jobState, r *internalv1.Restore) {
 	if len(r.GetSinks()) == 0 {
 		return
@@ -170,8 +167,8 @@ func (m *Machine) takeOverSinks(j jobState, r *internalv1.Restore) {
 	m.touch(from)
 }
 
-// sinkTakenOver returns the record of a sink that a restored job finishes, nil if that is
-// done. What jobs of this cluster have published of it since is known.
+// sinkTakenOver returns the record of a sink that a restored job must finish, or nil if it is already finished. The record accounts
+// for output that jobs of this cluster have published since the snapshot.
 func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfastv1.SinkSnapshot) sinkState {
 	if slices.Contains(m.byID[lineage(x.Id)].GetSettledSinks(), x.Id) {
 		return nil
@@ -201,9 +198,9 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 	case was != nil && was.Resolved != nil && *was.Resolved == s.Published && !forks(r):
 		s.Resolved = proto.Uint64(s.Published) // the marker is still to be written
 	case was == nil && from != nil && inherited(r, x) && from.OutputHeir == "":
-		return nil // that job had taken it over itself, and has finished it since
+		return nil // that job had itself taken the sink over, and has since finished it
 	case len(same) == 0:
-		// Nobody here knows what was published since: where there is no marker it is lost.
+		// This cluster does not know what was published since, so a missing marker must count as lost.
 		s.Opened = true
 	}
 	if s.Border == 0 || !s.Close && s.Published >= s.Border {
@@ -212,8 +209,8 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 	return s
 }
 
-// openedUnknown reports whether a sink may have been opened in another cluster without any of
-// its records here knowing: there are none, or one that does not know, and none that does.
+// openedUnknown reports whether a sink may have been opened in another cluster without this cluster's knowledge. That is so if the
+// sink has no records here, or if one record is unsure and none knows better.
 func openedUnknown(same []sinkState) bool {
 	unknown := len(same) == 0
 	for _, was := range same {
@@ -225,8 +222,7 @@ func openedUnknown(same []sinkState) bool {
 	return unknown
 }
 
-// sinksOfID finds the records of a sink: one of the job that it was made for, one of each
-// job that was restored from that.
+// sinksOfID returns all records of a sink: one in the job that created it, and one in each job restored from that job.
 func (m *Machine) sinksOfID(id string) (out []sinkState) {
 	for _, j := range m.jobs {
 		if s := sinkOf(j, id); s != nil {
@@ -241,7 +237,7 @@ func inherited(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	return lineage(x.Id) != r.JobId
 }
 
-// withoutSinks returns a restore as its job keeps it: the sinks have records of their own.
+// withoutSinks returns a restore point without its sinks, which the job keeps in separate records.
 func withoutSinks(r *internalv1.Restore) *internalv1.Restore {
 	if len(r.GetSinks()) == 0 {
 		return r
@@ -251,8 +247,8 @@ func withoutSinks(r *internalv1.Restore) *internalv1.Restore {
 	return out
 }
 
-// closesTakenOver reports whether nobody is to publish for a sink any more once it is
-// finished up to the border: the job that it was made for has ended (rule E15).
+// closesTakenOver reports whether a sink must be closed once it is published up to the border, because the job that created it has
+// ended (rule E15).
 func closesTakenOver(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	if inherited(r, x) {
 		return x.Close

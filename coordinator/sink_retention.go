@@ -8,10 +8,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// releaseUnits lets go of units of a sink. What is inline goes at once: a manifest has the
-// bytes itself. A file stays as long as a checkpoint is retained whose manifest may name
-// it: one that completed from the unit on until now (rule E12). Of sinks that were taken
-// over the files are another's.
+// releaseUnits releases units of a sink. Inline content is dropped immediately, because manifests hold their own copy. A file is
+// kept while any retained checkpoint's manifest may name it, that is, any checkpoint completed between the unit's creation and now
+// (rule E12). The files of a taken-over sink belong to another job.
 func (m *Machine) releaseUnits(j jobState, s sinkState, units []*holdfastv1.OutputUnit) {
 	if IsTakenOver(s) {
 		return
@@ -27,8 +26,8 @@ func (m *Machine) releaseUnits(j jobState, s sinkState, units []*holdfastv1.Outp
 	releaseKept(j, newDeletionList(j), s)
 }
 
-// releaseOutput decides the deletion of files of published units that no retained
-// checkpoint needs any more. A unit that is not published outlives its checkpoint (rule E12).
+// releaseOutput lists for deletion the files of published units that no retained checkpoint needs. An unpublished unit outlives its
+// checkpoint (rule E12).
 func releaseOutput(j jobState) {
 	l := newDeletionList(j)
 	for _, s := range j.Sinks {
@@ -82,9 +81,8 @@ func UnitURL(base, path string) string {
 	return strings.TrimSuffix(base, "/") + "/" + path
 }
 
-// unpublishedIn finds a job that has yet to publish what is in files of a snapshot, be it the
-// one that made it and has ended; nil if there is none. Checkpoints of a job, which have an
-// owner, share files.
+// unpublishedIn returns a job that still has to publish output from the files of a snapshot, or nil. That may be the ended job that
+// wrote the snapshot. owner is set for a checkpoint, which shares files with the other checkpoints of its job.
 func (view *View) unpublishedIn(path, owner string) jobState {
 	directory := path
 	if owner != "" {

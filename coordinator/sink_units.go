@@ -11,11 +11,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// emptyBehind is how many units of a sink may wait before no more empty ones are made: they would fill MaxUnits while
-// there is hardly any output. Nobody needs them, since each unit names the one before it.
+// emptyBehind is how many units may wait in a sink before empty units are skipped, so that they do not use up MaxUnits. Skipping is
+// safe because each unit names its predecessor.
 const emptyBehind = 64
 
-// makeUnits makes the unit of a completed checkpoint for each sink (rule E6): nothing else can be published.
+// makeUnits creates one unit of output for each sink from a completed checkpoint. Only such units can be published (rule E6).
 func (m *Machine) makeUnits(j jobState, p *holdfastv1.Checkpoint) {
 	outputs := m.takeOutputs(j, p)
 	for _, s := range j.Sinks {
@@ -86,9 +86,9 @@ func lowestWatermark(j jobState, s sinkState, parts []*internalv1.SinkOutputHand
 	return lowest
 }
 
-// sequenceHash is that of a sequence up to unit n, which follows one with the hash before
-// (rule E10). Two clusters that were made from one backup give their units the same ids, and
-// empty ones the same content: only what came before tells them apart.
+// sequenceHash returns the hash of a sink's sequence up to unit n, given the hash of the sequence before it (rule E10). Two
+// clusters restored from one backup give their units the same ids, and empty units the same content, so only their history
+// distinguishes them.
 func sequenceHash(before []byte, n uint64, content []byte) []byte {
 	h := sha256.New()
 	h.Write(before)
@@ -148,7 +148,7 @@ func unitFiles(units ...*holdfastv1.OutputUnit) (files []*holdfastv1.FileHandle)
 	return files
 }
 
-// Backlog sums up entries that wait. A pack counts in full until its last unit is published.
+// Backlog returns the totals of waiting entries. A pack counts in full until its last unit is published.
 func Backlog(entries []*holdfastv1.OutputUnit) (units, records, bytes uint64) {
 	for _, u := range entries {
 		units, records, bytes = units+max(u.Pack.GetUnits(), 1), records+u.Records, bytes+u.Size-u.Pack.GetIndexSize()

@@ -28,13 +28,13 @@ func (view *View) SinksOf(subtask uint64) []*holdfastv1.SinkId {
 
 // OutputBounds limits how much output a subtask may put into the log for one checkpoint.
 type OutputBounds struct {
-	// Inline bounds the bytes of all its sinks together.
+	// Inline limits the total inline bytes of the subtask's sinks.
 	Inline int
-	// Files: the checkpoint storage has files; what is larger than Threshold goes there.
+	// Files is set if the checkpoint storage can hold files. Output larger than Threshold then goes into a file.
 	Files     bool
 	Threshold int
-	// Full: what of the job's output is in the log took half of its bound. What can goes
-	// into a file, and where nothing can, the host lets its clients wait.
+	// Full is set if the job's output in the log has reached half of its limit. Output then goes into files if possible; otherwise
+	// the host makes its clients wait.
 	Full bool
 	// Rolls is set if output waits for a file sink to roll. It then goes into files, or each manifest would copy it.
 	Rolls bool
@@ -59,7 +59,7 @@ func (view *View) OutputBoundsOf(subtask uint64) OutputBounds {
 // OutputInlineOf returns how many bytes of output each subtask of a job may keep inline; see OutputBounds.Inline.
 func (view *View) OutputInlineOf(jobID string) int { return outputInlineOf(view.byID[jobID]) }
 
-// outputInlineOf returns the share of a subtask in what a job may have in the log.
+// outputInlineOf returns each subtask's share of the output that a job may keep in the log.
 func outputInlineOf(j jobState) int {
 	putOut := 0
 	for _, v := range j.GetVertices() {
@@ -70,45 +70,42 @@ func outputInlineOf(j jobState) int {
 	return min(MaxInlineBytes, maxOutputInline/2/max(putOut, 1))
 }
 
-// Publication is what the publisher of a sink needs to know. What it points to is shared
-// with the machine and must not be changed.
+// Publication holds what the publisher of a sink needs to know. Its pointers and slices are shared with the machine and must not be
+// changed.
 type Publication struct {
 	JobID, SinkID        string
 	JobName, OperatorUID string
-	// Operators are those of the job.
+	// Operators lists the job's operators.
 	Operators []*holdfastv1.Operator
 	// OnError is the job's action for failed records.
 	OnError holdfastv1.RecordErrorAction
 	// Urgent is set if no more output will come, or if there is little room for it. Finished is set if the job has read all of its input.
 	Urgent, Finished bool
-	// Token is that of the assignment: what the publisher says is judged by it.
+	// Token is the fencing token of the assignment. The publisher includes it in every report.
 	Token uint64
 	// NodeID is the node that the sink is assigned to.
 	NodeID string
 	Spec   *holdfastv1.SinkSpec
-	// Opened: the beginning is marked.
+	// Opened is set once the sink's initial marker is written.
 	Opened bool
-	// OpenedUnknown: the marker of the beginning proves nothing (rule E13).
+	// OpenedUnknown is set if finding the initial marker proves nothing (rule E13).
 	OpenedUnknown bool
-	// Published is the newest checkpoint whose output is recorded as published, 0: none.
+	// Published is the newest checkpoint whose output is recorded as published, or 0.
 	Published uint64
-	// PublishedHash is that of the sequence up to it; nil where it is not known.
+	// PublishedHash is the hash of the sequence up to Published, or nil if it is unknown.
 	PublishedHash []byte
-	// Units are completed, not published and to be published now, in their order; none
-	// while sinks that the job took over are not finished.
+	// Units lists the completed units to publish now, in order. It is empty while sinks that the job took over are unfinished.
 	Units []*holdfastv1.OutputUnit
-	// Newest is the end of the sequence, handed out or not; 0: none.
+	// Newest is the last unit of the sequence, even if it is not in Units yet, or 0.
 	Newest uint64
-	// Border is where a sink that was taken over ends, and Close reports whether it is to be
-	// closed then.
+	// Border is the checkpoint at which a taken-over sink ends. Close is set if the sink must then be closed.
 	Border uint64
 	Close  bool
-	// BaseURL is the directory that files of units are relative to, unless their path is
-	// a URL itself; "" where there are none.
+	// BaseURL is the directory that the units' paths are relative to, unless a path is a full URL. It is "" if there are no files.
 	BaseURL string
-	// MarkerTopics are first topics that the sink had before, where its marker may be.
+	// MarkerTopics lists the topics that were the sink's first topic before a redirection. Its marker may be on one of them.
 	MarkerTopics []string
-	// Resolved is what a person has said that the marker is.
+	// Resolved is the value that the user has declared for a lost marker.
 	Resolved *uint64
 	Problem  *holdfastv1.Error
 }
@@ -126,7 +123,7 @@ func (view *View) Publications(nodeID, incarnation string) []Publication {
 	return out
 }
 
-// PublicationOf returns what a publisher is to do now; false: its assignment has ended.
+// PublicationOf returns the current work of a publisher, or false if its assignment has ended.
 func (view *View) PublicationOf(jobID, sinkID string, token uint64) (Publication, bool) {
 	j := view.byID[jobID]
 	s := sinkOf(j, sinkID)
@@ -136,7 +133,7 @@ func (view *View) PublicationOf(jobID, sinkID string, token uint64) (Publication
 	return publicationOf(j, s), true
 }
 
-// OtherPublications lists the sinks of a job besides one, wherever they are assigned.
+// OtherPublications lists all sinks of a job except the given one, on whichever node they are published.
 func (view *View) OtherPublications(jobID, sinkID string) (out []Publication) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -178,8 +175,8 @@ func baseURL(j jobState, s sinkState) string {
 	return directoryURL(j)
 }
 
-// snapshotSinks returns what the manifest of a completed checkpoint names of the job's output:
-// what of it is not published now. Paths of sinks that were taken over are URLs.
+// snapshotSinks returns the sinks for the manifest of a completed checkpoint, each with its currently unpublished output. Paths of
+// taken-over sinks are full URLs.
 func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 	var out []*holdfastv1.SinkSnapshot
 	for _, s := range j.Sinks {
@@ -249,7 +246,7 @@ func shownProblem(j jobState, s *internalv1.Sink) *holdfastv1.Error {
 	return e
 }
 
-// describeSinks returns what people see of a job's sinks.
+// describeSinks describes a job's sinks for users.
 func (view *View) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	var out []*holdfastv1.SinkDescription
 	for _, s := range j.Sinks {
@@ -269,7 +266,7 @@ func (view *View) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	return out
 }
 
-// held returns the sink for which no periodic checkpoint begins; nil: there is none.
+// held returns a sink whose backlog holds back periodic checkpoints, or nil.
 func held(j jobState) sinkState {
 	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return backlogAbove(s, 1) }); i >= 0 {
 		return j.Sinks[i]

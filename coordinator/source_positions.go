@@ -9,16 +9,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// In the log a list of positions, or of splits, has the id of a topic once, and that of the cluster once: one without
-// is of the same as the one before it. With 1,000 partitions the ids would else be more than half of a checkpoint.
+// In the log, a list of positions or splits stores each topic id and the cluster id only once. An element without an id has the
+// same id as the element before it. With 1,000 partitions, the ids would otherwise make up more than half of a checkpoint.
 
-// origins follows such a list: the newest id of each topic, and that of the cluster.
+// origins tracks the most recent id of each topic, and of the cluster, while such a list is traversed.
 type origins struct {
 	topics  map[string][]byte
 	cluster string
 }
 
-// next takes the ids of one in the list, and returns those that it has by its place.
+// next takes the stored ids of the next element, and returns them with omitted ids filled in.
 func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, string) {
 	if len(topicID) > 0 {
 		if o.topics == nil {
@@ -32,7 +32,7 @@ func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, st
 	return o.topics[topic], o.cluster
 }
 
-// short returns the ids that one needs in the list after those before it.
+// short returns the ids that the next element must store, leaving out those that repeat.
 func (o *origins) short(topic string, topicID []byte, cluster string) ([]byte, string) {
 	lastTopic, lastCluster := o.next(topic, nil, "")
 	o.next(topic, topicID, cluster)

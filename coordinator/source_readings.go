@@ -22,7 +22,8 @@ const (
 	notMoved = -1
 )
 
-// startReadings gives a job the readings of its restore, and one of its own unless it continues exactly where from has stopped. from may be nil.
+// startReadings gives a job the readings of its restore point. It adds a new reading unless the job continues exactly where from
+// stopped. from may be nil.
 func (m *Machine) startReadings(j, from jobState) {
 	if !m.Has(feature.Readings) {
 		return
@@ -79,7 +80,7 @@ func noteStarts(j jobState, v vertexState, first bool) {
 	boundReadings(j)
 }
 
-// noteSeek begins a reading at the positions that a seek gives to a checkpoint, or with 0 to a job that has none.
+// noteSeek starts a reading at the positions that a seek sets in a checkpoint. checkpoint is 0 if the job has none.
 func (m *Machine) noteSeek(j jobState, v vertexState, checkpoint uint64) {
 	if !m.Has(feature.Readings) || sourceOf(j, v).GetConnector() != KafkaConnector {
 		return
@@ -124,7 +125,7 @@ func startIn(r *holdfastv1.Reading, topic string) *holdfastv1.ReadingStart {
 	return nil
 }
 
-// includeStart extends a reading, so that it also has the records from another start on.
+// includeStart extends a reading so that it also covers the records from another start onwards.
 func includeStart(r *holdfastv1.Reading, other *holdfastv1.ReadingStart) {
 	start := startIn(r, other.Topic)
 	if start == nil {
@@ -139,7 +140,7 @@ func includeStart(r *holdfastv1.Reading, other *holdfastv1.ReadingStart) {
 	}
 }
 
-// boundReadings merges old readings. Letters of the older one then count as read again, which is the safe side.
+// boundReadings merges old readings. Dead letters of the older reading then count as read again, which is the safe choice.
 func boundReadings(j jobState) {
 	for len(j.Readings) > maxReadings || len(j.Readings) > 1 && proto.Size(&holdfastv1.Assign{Readings: j.Readings}) > maxReadingBytes {
 		for _, start := range j.Readings[0].Starts {

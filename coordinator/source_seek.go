@@ -9,12 +9,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A source is moved by other positions in what its job begins from next: a restart, a savepoint and a new version of the
-// program need no rule for it. Of a job that runs that is the checkpoint with which its subtasks stop; the entry that
-// completes it gives it the positions and lets them begin again. Where nothing runs it is the newest completed checkpoint,
-// before that what the job began from, and before that the splits as they were found.
+// A seek moves a source by replacing the positions in the job's next restore point, so restarts, savepoints and new program
+// versions need no special rule. For a running job, the subtasks stop at a checkpoint; the entry that completes it sets the new
+// positions and restarts them. For a job that is not running, the seek changes the newest completed checkpoint, or else the job's
+// restore point, or else the discovered splits.
 
-// applySeek moves a source. The result has the checkpoint that gets the positions, 0 if they are there already.
+// applySeek moves a source. The result names the checkpoint that will get the positions, or 0 if they are already in effect.
 func (m *Machine) applySeek(c *internalv1.SeekSource) *internalv1.CommandResult {
 	key := requestKey("seek", c.JobId, c.RequestId)
 	if r := m.keptResult(key); r != nil {
@@ -82,7 +82,7 @@ func isSplitOf(v vertexState, p *holdfastv1.Position) bool {
 	return false
 }
 
-// moveNewest moves a source of a job of which nothing runs. One that waits because of a gap in the source continues.
+// moveNewest moves a source of a job that is not running. A job that was suspended by a gap in that source resumes.
 func (m *Machine) moveNewest(j jobState, c *internalv1.SeekSource) *holdfastv1.Error {
 	chk, v := completedCheckpoint(j), vertexOf(j, c.OperatorUid)
 	switch {
@@ -102,7 +102,7 @@ func (m *Machine) moveNewest(j jobState, c *internalv1.SeekSource) *holdfastv1.E
 	switch {
 	case chk != nil:
 		m.takeSought(j, chk)
-		chk.ExternalPath = "" // its metadata has the old ones
+		chk.ExternalPath = "" // its metadata file has the old positions
 	case j.Restore != nil && restorePositions(j, v.OperatorUid) != nil:
 		j.Restore.Times = nil
 		for _, r := range j.Restore.Positions {
@@ -123,14 +123,14 @@ func (m *Machine) moveNewest(j jobState, c *internalv1.SeekSource) *holdfastv1.E
 	return nil
 }
 
-// takeSought gives a checkpoint the positions that are sought, and keeps those that they replace until the next one.
+// takeSought puts the requested positions into a checkpoint, and remembers the replaced positions until the next checkpoint.
 func (m *Machine) takeSought(j jobState, chk *holdfastv1.Checkpoint) {
 	v := vertexOf(j, j.SoughtUid)
 	var replaced []*holdfastv1.Position
 	m.noteSeek(j, v, chk.Id)
 	forgetTime(chk)
 	reopenWindows(j)
-	added := newPositions(v, chk, j.Sought) // of splits that nobody has read: they go with the first ack, since all are looked at together
+	added := newPositions(v, chk, j.Sought) // positions of unread splits go into the first ack, since all acks are read together
 	for _, a := range chk.Acks {
 		if !isAckOf(v, a) {
 			continue
@@ -144,7 +144,7 @@ func (m *Machine) takeSought(j jobState, chk *holdfastv1.Checkpoint) {
 	j.SoughtUid, j.Sought = "", replaced
 }
 
-// ownPositions are those of the splits that a list has.
+// ownPositions returns the sought positions whose splits occur in have.
 func ownPositions(have, sought []*holdfastv1.Position) (own []*holdfastv1.Position) {
 	for _, s := range sought {
 		if positionOf(have, s) != nil {
@@ -154,7 +154,7 @@ func ownPositions(have, sought []*holdfastv1.Position) (own []*holdfastv1.Positi
 	return own
 }
 
-// newPositions are those of splits that the checkpoint has no position of.
+// newPositions returns the sought positions of splits that have no position in the checkpoint.
 func newPositions(v vertexState, chk *holdfastv1.Checkpoint, sought []*holdfastv1.Position) (out []*holdfastv1.Position) {
 	for _, s := range sought {
 		known := false
@@ -177,8 +177,8 @@ func positionOf(ps []*holdfastv1.Position, p *holdfastv1.Position) *holdfastv1.P
 	return nil
 }
 
-// movedPositions are positions as the log has them, with others in place of some. One that does not say which topic it is of is
-// of the same as the one that it replaces.
+// movedPositions returns have, in the log's form, with some positions replaced by sought ones. A sought position without a topic id
+// inherits the id of the position that it replaces.
 func (m *Machine) movedPositions(have, sought []*holdfastv1.Position) (moved, replaced []*holdfastv1.Position) {
 	moved = FullPositions(have)
 	for _, s := range sought {
@@ -216,7 +216,7 @@ func moveSplits(v vertexState, sought []*holdfastv1.Position) (replaced []*holdf
 	return replaced
 }
 
-// forgetGap drops an accepted gap of a split that was moved since.
+// forgetGap drops the accepted gap of a split that is being moved.
 func forgetGap(j jobState, p *holdfastv1.Position) {
 	kept := j.AcceptedGaps[:0]
 	for _, g := range j.AcceptedGaps {
@@ -257,8 +257,8 @@ func (view *View) MovedFrom(jobID string) []*holdfastv1.Position {
 	return nil
 }
 
-// movedElsewhere tells of a source that has positions, all of them of other splits than it has: its topic has another name, and
-// nobody but a person knows where in the new one they are.
+// movedElsewhere returns an error if none of a source's restored positions belongs to its current splits. The topic then has a new
+// name, and only the user knows the matching positions in it.
 func movedElsewhere(j jobState, v vertexState) *holdfastv1.Error {
 	was := restorePositions(j, v.OperatorUid)
 	if len(was) == 0 || len(v.Splits) == 0 {

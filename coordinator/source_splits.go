@@ -13,12 +13,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxSplitBytes bounds the splits of a source, so that positions of all of them fit one
-// entry of the log.
+// maxSplitBytes limits the total size of a source's splits, so that all their positions fit into one log entry.
 const maxSplitBytes = 192 << 10
 
-// applyRecordSplits takes the first answer to split discovery and makes the
-// subtasks' state. What later ones find beside it is added.
+// applyRecordSplits records the first result of split discovery and creates the subtasks' state. Later results add the splits that
+// are new.
 func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil || Ended(j.Status) {
@@ -57,7 +56,8 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 	return &internalv1.CommandResult{}
 }
 
-// failAtStart fails a job whose source cannot be read. A snapshot that it claimed stays: nothing has taken its place.
+// failAtStart fails a job whose source cannot be read. A snapshot that the job claimed is kept, because no checkpoint has replaced
+// it.
 func (m *Machine) failAtStart(index uint64, j jobState, v vertexState, e *holdfastv1.Error, timeMs int64) {
 	m.remember(SubtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
 	if claims(j) && m.Has(feature.RestoreFailures) {
@@ -78,8 +78,8 @@ func vertexOf(j jobState, uid string) vertexState {
 
 func sameSplit(a, b *holdfastv1.Split) bool { return a.Topic == b.Topic && a.Partition == b.Partition }
 
-// startAtRestore gives splits that a restored snapshot has positions of their start:
-// nobody was asked for it.
+// startAtRestore sets the start of each split that has a position in the restored snapshot. Discovery does not look up the starts
+// of such splits.
 func startAtRestore(j jobState, v vertexState, splits []*holdfastv1.Split) {
 	for _, p := range restorePositions(j, v.OperatorUid) {
 		for _, s := range splits {
@@ -90,8 +90,7 @@ func startAtRestore(j jobState, v vertexState, splits []*holdfastv1.Split) {
 	}
 }
 
-// restorePositions are those of a source in what the job was submitted with, in a job
-// with checkpoints.
+// restorePositions returns a source's positions in the restore point of a job that takes checkpoints.
 func restorePositions(j jobState, uid string) []*holdfastv1.Position {
 	if !CheckpointsEnabled(j) {
 		return nil
@@ -104,9 +103,8 @@ func restorePositions(j jobState, uid string) []*holdfastv1.Position {
 	return nil
 }
 
-// addSplits adds splits that were found while the job runs, after the others, so that
-// no split changes its subtask. Their start is in this entry: an attempt whose restore
-// point has no position of one reads it from there, whatever dies meanwhile.
+// addSplits appends splits that were discovered while the job runs, so that no existing split changes its subtask. This log entry
+// records their start, and any attempt whose restore point has no position for such a split reads from there.
 func (m *Machine) addSplits(index uint64, j jobState, v vertexState, c *internalv1.RecordSplits) *internalv1.CommandResult {
 	var added []*holdfastv1.Split
 	for _, s := range c.Splits {
@@ -168,12 +166,11 @@ func (view *View) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
 
 // SplitsOf holds what a subtask's stream needs to know about splits in addition to its Assign.
 type SplitsOf struct {
-	// First counts those of the subtask that were recorded first; Added came later, in
-	// their order, with their stored starts.
+	// First counts the subtask's splits from the first discovery. Added lists its later splits, in order, with their recorded
+	// starts.
 	First int
 	Added []*holdfastv1.Split
-	// Discover is how often this stream asks for more; 0: it does not. One stream of a
-	// source does.
+	// Discover is how often this stream looks for new splits, or 0 for never. Only one stream of each source does so.
 	Discover time.Duration
 }
 
@@ -212,18 +209,18 @@ func sourceOf(j jobState, v vertexState) *holdfastv1.SourceSpec {
 	return nil
 }
 
-// The key groups of a co-partitioned job are the partitions of its source. So it has a problem where a key changes its
-// partition, and is SUSPENDED with STATE_INCOMPATIBLE then. partitioningKey in the metadata says which of the two it is.
+// The key groups of a co-partitioned job are the partitions of its source. If a key changes its partition, the job is therefore
+// SUSPENDED with STATE_INCOMPATIBLE. partitioningKey in the error's metadata names one of two causes.
 const (
 	partitioningKey = "partitioning"
-	// partitionsAdded: the source has more partitions than the job began with.
+	// partitionsAdded means that the source has more partitions than the job started with.
 	partitionsAdded = "partitions_added"
-	// keysSpread: a client found records of one key in several partitions (protocol 4.9).
+	// keysSpread means that a client found records of one key in several partitions (protocol 4.9).
 	keysSpread = "keys_spread"
 )
 
-// refuseSplits suspends a job whose source got partitions that it cannot read: keys have moved to them. A person may
-// accept that it continues without those that were found.
+// refuseSplits suspends a job whose source has new partitions that it cannot read, because keys have moved to them. The user may
+// let the job continue without those partitions.
 func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []*holdfastv1.Split, timeMs int64) *internalv1.CommandResult {
 	before := fmt.Sprintf(
 		"the source %q has %d splits more, beginning with %s/%d, and this job does not read them: it is co-partitioned, so that its key groups are the partitions that it began with, and keys have moved to the new ones; stop it with a savepoint and begin a new job",
@@ -245,8 +242,8 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 	return refusal(e)
 }
 
-// partitioningOf returns the problem that a suspended job has with its partitions, "" for none. Clients of this release may
-// report one to a cluster of an earlier version, whose other nodes do not know it.
+// partitioningOf returns the partitioning problem that suspended a job, or "". Current clients may report such a problem to a
+// cluster of an earlier version, whose other nodes do not know it.
 func (m *Machine) partitioningOf(j jobState) string {
 	if !m.Has(feature.PartitionChecks) {
 		return ""
@@ -254,8 +251,8 @@ func (m *Machine) partitioningOf(j jobState) string {
 	return j.Reason.GetMetadata()[partitioningKey]
 }
 
-// partitioningAccepted reports whether clients are not to look for keys in several partitions: a person knows of them, or
-// nobody could accept them yet.
+// partitioningAccepted reports whether clients should skip the check for keys in several partitions: either the user has accepted
+// them, or the cluster version offers no way to accept them.
 func (view *View) partitioningAccepted(j jobState) bool {
 	return j.PartitioningAccepted || !view.Has(feature.PartitionChecks)
 }

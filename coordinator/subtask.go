@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// takeSeq judges a frame by token and seq (invariants 1 and 6). A result that
-// is not nil is the answer; nil says that the frame is the next one.
+// takeSeq validates the token and the sequence number of a frame (invariants 1 and 6). It returns nil if the frame is the next one
+// to apply, and otherwise the answer to give.
 func (m *Machine) takeSeq(ref SubtaskRef, command string, token, seq uint64) *internalv1.CommandResult {
 	st := ref.Subtask
 	switch {
@@ -48,7 +48,7 @@ func (m *Machine) applyFlush(index uint64, c *internalv1.Flush) *internalv1.Comm
 	}
 	if e := m.keyed.Apply(c.SubtaskId, c.Sections, c.TimeMs, c.Divide); e != nil {
 		m.nameState(ref, e)
-		// What the state does not take is the program's doing.
+		// A flush that the state refuses is the program's fault.
 		m.remember(ref, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER, c.TimeMs)
 		ref.Subtask.Refusal = e
 		m.abortPending(ref.Job, e, c.TimeMs)
@@ -60,8 +60,8 @@ func (m *Machine) applyFlush(index uint64, c *internalv1.Flush) *internalv1.Comm
 	return m.answer(ref.Subtask, nil)
 }
 
-// nameState puts the name of the state before a refusal that has its number, and says what lets the job continue with all that
-// it has.
+// nameState prefixes a refusal with the name of the state that it mentions by number, and adds how the job can continue without
+// losing state.
 func (m *Machine) nameState(ref SubtaskRef, e *holdfastv1.Error) {
 	key := e.Metadata["key"]
 	delete(e.Metadata, "key")
@@ -83,8 +83,8 @@ func (m *Machine) nameState(ref SubtaskRef, e *holdfastv1.Error) {
 	}
 }
 
-// applyReady takes the seq of the frame whatever became of the checkpoint, so
-// that a Ready for a decided one leaves no gap, and acks a pending one once.
+// applyReady acks the pending checkpoint, once. It consumes the frame's sequence number even if the checkpoint is already decided,
+// so that the sequence has no gap.
 func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if r := m.takeSeq(ref, "ready", c.FencingToken, c.Seq); r != nil {
@@ -113,8 +113,7 @@ func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.Comm
 	return res
 }
 
-// applyFinish ends a subtask. Its last state and positions stand for it in the
-// pending checkpoint and in all later ones.
+// applyFinish ends a subtask. Its final state and positions represent it in the pending checkpoint and in all later ones.
 func (m *Machine) applyFinish(index uint64, c *internalv1.Finish) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if ref.Subtask != nil && OnHost(ref.Job) {
@@ -141,7 +140,7 @@ func (m *Machine) finish(index uint64, ref SubtaskRef, c *internalv1.Finish) *in
 	dropParts(ref.Job, func(p *internalv1.AckParts) bool { return p.SubtaskId == st.Id })
 	if ref.Job.Pending != nil {
 		m.ackFinished(ref, c.TimeMs)
-		m.completeIfDue(ref.Job, c.TimeMs) // which waits for no output of it any more
+		m.completeIfDue(ref.Job, c.TimeMs) // the checkpoint may have waited only for this subtask's output
 	}
 	if allFinished(ref.Job) {
 		m.completeEnd(ref.Job, c.TimeMs)
@@ -244,9 +243,8 @@ func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 	}
 }
 
-// applyResumeSubtask moves an attempt to another stream of the same instance:
-// a new token, nothing else changes. For the stream that has it already, only
-// its loss is taken back.
+// applyResumeSubtask moves an attempt to another stream of the same instance; only its token changes. If the stream already holds
+// the attempt, the command only revokes its loss.
 func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	st := ref.Subtask
@@ -258,8 +256,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 		return m.answer(st, fenced(st))
 	}
 	if other, ok := m.bySession[c.SessionId]; ok && other != st.Id || !Resumable(ref) && c.SessionId != st.SessionId {
-		// State on a host belongs to the attempt, or to the home, and so does output that
-		// is in no checkpoint: another stream gets it by an Assign.
+		// State on a host, and output that is in no checkpoint, are tied to the attempt or its home. Another stream needs an
+		// Assign.
 		return m.answer(st, fenced(st))
 	}
 	if c.SessionId != st.SessionId {
@@ -273,8 +271,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 	return m.answer(st, nil)
 }
 
-// applyLose records that the process of an attempt is gone. The attempt stays
-// current until the next Assign, so it may still resume, unless its operator gave it up.
+// applyLose records that the process of an attempt is gone. The attempt stays current until the next Assign, so it may still
+// resume, unless its worker gave it up.
 func (m *Machine) applyLose(index uint64, c *internalv1.LoseSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if c.HostSilent && ref.Subtask.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && ref.Subtask.FencingToken == c.FencingToken {
@@ -288,7 +286,7 @@ func (m *Machine) applyLose(index uint64, c *internalv1.LoseSubtask) *internalv1
 		return m.applyLoseOfRegion(index, ref, c)
 	}
 	if waits := ref.Subtask.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING; waits && c.GivenUp && ref.Subtask.FencingToken == c.FencingToken {
-		ref.Subtask.GivenUp = true // the loss is known, and is not to be taken back
+		ref.Subtask.GivenUp = true // the loss is certain and must not be revoked
 		m.touch(ref.Job)
 		return m.answer(ref.Subtask, nil)
 	}
@@ -308,8 +306,7 @@ func (m *Machine) applyLose(index uint64, c *internalv1.LoseSubtask) *internalv1
 	return m.answer(ref.Subtask, nil)
 }
 
-// applyFail ends an attempt that reported a failure, once for its token, and
-// asks the restart strategy.
+// applyFail ends an attempt that reported a failure, and applies the restart strategy. Each token can fail only once.
 func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	if ref.Subtask == nil || ref.Subtask.FencingToken != c.FencingToken || !Assignable(ref.Job.Status) || ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
@@ -348,8 +345,7 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 	return m.answer(ref.Subtask, nil)
 }
 
-// failAll ends the attempts of a whole job for a failure that is not one
-// subtask's, and asks the restart strategy.
+// failAll ends all attempts of a job after a failure that belongs to no single subtask, and applies the restart strategy.
 func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, class holdfastv1.ExceptionClass, timeMs int64, jitter float64) {
 	m.remember(SubtaskRef{Job: j, Vertex: &internalv1.Vertex{}, Subtask: &internalv1.Subtask{}}, e, class, timeMs)
 	backingOff := anyFailed(j)
@@ -363,8 +359,7 @@ func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, class h
 	m.restart(index, j, e, failedAt{nowMs: timeMs, jitter: jitter, backingOff: backingOff})
 }
 
-// restart asks the restart strategy after a failure: the job waits for its
-// backoff, or fails.
+// restart applies the restart strategy after a failure: the job either waits for its restart delay or fails.
 func (m *Machine) restart(index uint64, j jobState, e *holdfastv1.Error, at failedAt) {
 	delay, ok := nextRestart(j, at)
 	if !ok {
@@ -402,8 +397,7 @@ func (m *Machine) setSession(st subtaskState, session string) {
 	}
 }
 
-// remember adds to the exception history of a job. It comes before fence, which
-// forgets who had the attempt.
+// remember adds a failure to a job's exception history. Call it before fence, which forgets who held the attempt.
 func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1.ExceptionClass, timeMs int64) {
 	m.metrics.failures.WithLabelValues(ReasonName(e.GetReason())).Inc()
 	ref.Job.Exceptions = append(ref.Job.Exceptions, &holdfastv1.ExceptionRecord{
@@ -415,7 +409,7 @@ func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1
 	}
 }
 
-// suspends reports whether a failure is one that no restart can mend.
+// suspends reports whether a failure suspends the job because no restart can fix it.
 func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 	switch e.GetReason() {
 	case holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE,
@@ -426,8 +420,7 @@ func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 	case holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS:
 		return m.Has(feature.FailedRecords)
 	case holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE:
-		// What a flush is refused with, where the host judges it, or what a node says that has no room for the job, or a source that can
-		// remember no more files.
+		// These are flushes that a host refused, nodes without room for the job, and sources that cannot track any more files.
 		return OnHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension) || e.Metadata["source_state"] != "" && m.Has(feature.Connectors)
 	case holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:
 		return m.Has(feature.Quotas)

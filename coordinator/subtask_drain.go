@@ -8,9 +8,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// An attempt that ends with its stream leaves a node that stops at a checkpoint: it stands still at the cut, with its region, and the entry
-// that completes the checkpoint ends it. So the next attempt processes no record again. It came with cluster version 7.
-// From version 8 on subtasks that the driver moves to another node or process leave in the same way.
+// When a node stops, attempts that are tied to their streams leave it at a checkpoint. Such an attempt and its region pause at the
+// barrier, and the entry that completes the checkpoint ends them. The next attempt therefore processes no record twice. This needs
+// cluster version 7. From version 8, subtasks that the driver moves to another node or process leave in the same way.
 
 // LeavesAtCheckpoint reports whether a node that stops should keep the attempt of a subtask until a checkpoint.
 func (view *View) LeavesAtCheckpoint(ref SubtaskRef) bool {
@@ -39,7 +39,7 @@ func anyLeavesAt(j jobState, checkpoint uint64) (found bool) {
 	return found
 }
 
-// thenOf returns what a subtask does after its cut of the pending checkpoint.
+// thenOf returns what a subtask must do after the barrier of the pending checkpoint.
 func thenOf(j jobState, st subtaskState) holdfastv1.BarrierThen {
 	if st.LeavesAt == j.Pending.Id {
 		return holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND
@@ -47,7 +47,8 @@ func thenOf(j jobState, st subtaskState) holdfastv1.BarrierThen {
 	return j.Pending.Then
 }
 
-// endLeaving ends the attempts that stand at a checkpoint which the entry has completed. They did not fail, and wait.
+// endLeaving ends the attempts that are paused at a checkpoint which this entry has completed. They do not count as failed, and
+// wait to be assigned again.
 func (m *Machine) endLeaving(index uint64) {
 	for _, j := range m.drained {
 		if !Assignable(j.Status) {

@@ -10,36 +10,37 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A record may end the attempt that takes it, and so the next one, for ever: user code fails on it, its process does not
-// survive it, or it takes longer than a checkpoint may. The ends are counted by record. Where nobody can say which it was,
-// the next attempts report each record before they take it (docs/protocol.md, 8.4 to 8.6). It came with cluster version 4, and with
-// version 6 for what comes from other subtasks: that is named by the record of a source from which it comes.
+// One record can end every attempt that reads it: user code fails on it, it kills the process, or it takes longer than the
+// checkpoint timeout. The machine therefore counts ended attempts by record. If the record is unknown, the next attempts report
+// each record before they process it (docs/protocol.md, 8.4 to 8.6). This needs cluster version 4. From version 6 it also covers
+// records from other subtasks, which are identified by the source record that they derive from.
 const (
-	// silentEnds is how many attempts may end without a word before the next one reports its records.
+	// silentEnds is how many attempts may end without an explanation before the next one reports its records.
 	silentEnds = 2
-	// culpritEnds is how many ends with one current record are no chance any more.
+	// culpritEnds is how many attempts must end on the same record before that record is blamed.
 	culpritEnds = 3
-	// outageMs is how long a record that the program itself reports is tried: what its code needs may be away.
+	// outageMs is how long a record is retried if the program itself reports the failure, since a service that its code needs may
+	// be down.
 	outageMs = 10 * 60 * 1000
-	// maxSuspected bounds the records that are remembered of a subtask.
+	// maxSuspected limits the suspect records that are remembered for each subtask.
 	maxSuspected = 16
 )
 
 // end is how an attempt ended.
 type end struct {
-	// record was in hand; nil: nobody knows which, or whether any.
+	// record is the record that was being processed, or nil if that is unknown.
 	record *holdfastv1.RecordPlace
-	// why is the failure that the program reported; nil: it said nothing.
+	// why is the failure that the program reported, or nil if it reported none.
 	why    *holdfastv1.Error
 	timeMs int64
 }
 
-// countEnd counts the end of an attempt against the record that it had in hand. The error suspends the job: the record ends
-// attempt after attempt, and the program does not let records fail.
+// countEnd counts an ended attempt against the record that it was processing. It returns an error, which suspends the job, if the
+// record keeps ending attempts and the program does not allow failed records.
 func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 	st := ref.Subtask
 	if !m.Has(feature.FailedRecords) || !CheckpointsEnabled(ref.Job) && e.why == nil {
-		return nil // without checkpoints nobody knows when records need not be reported any more
+		return nil // without checkpoints, nothing would ever turn the reporting off
 	}
 	if !hasSource(ref.Vertex) && !m.Has(feature.FatalAfterEdges) {
 		return nil
@@ -66,8 +67,8 @@ func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 	return nil
 }
 
-// passOver lets a record fail in the next attempts: where it is read and, if it ended attempts behind an edge, in all subtasks to which
-// what comes from it may be on its way.
+// passOver marks a record as failed for the next attempts of the subtask that reads it. If the record ended attempts downstream of
+// an edge, it is also marked in all subtasks that may receive records derived from it.
 func passOver(ref SubtaskRef, record *holdfastv1.RecordPlace) {
 	add := func(st subtaskState) {
 		st.FailedRecords = append(st.FailedRecords, record)
@@ -110,11 +111,11 @@ func recordEndsAttempts(ref SubtaskRef, s *internalv1.SuspectedRecord, why *hold
 		"topic", p.Topic, "partition", fmt.Sprint(p.Partition), "offset", fmt.Sprint(p.Offset))
 }
 
-// ReportsRecords reports whether the next attempt of a subtask says which record it takes.
+// ReportsRecords reports whether the next attempt of a subtask must report each record before processing it.
 func ReportsRecords(st subtaskState) bool { return st.EndsWithoutCheckpoint >= silentEnds }
 
-// passRecords forgets what a completed checkpoint has got past, before it becomes the newest one. One that has the positions
-// of the checkpoint before it proves nothing: a barrier may come before the first record.
+// passRecords forgets the suspect records that a completed checkpoint has passed. It runs before the checkpoint becomes the newest
+// one. A checkpoint with unchanged positions proves nothing, because its barrier may have arrived before the first record.
 func passRecords(j jobState, p *holdfastv1.Checkpoint) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.EndsWithoutCheckpoint == 0 && len(st.Suspected)+len(st.FailedRecords) == 0 {
@@ -126,7 +127,7 @@ func passRecords(j jobState, p *holdfastv1.Checkpoint) {
 		}
 		a := p.Acks[i]
 		passed := func(r *holdfastv1.RecordPlace) bool { return isPast(a.Positions, r) }
-		if !hasSource(v) { // what comes from a record may be on its way still
+		if !hasSource(v) { // records derived from a suspect one may still be in flight
 			passed = func(r *holdfastv1.RecordPlace) bool {
 				return InFlightPart(a.Handles) == nil && slices.ContainsFunc(p.Acks, func(x *holdfastv1.SubtaskAck) bool {
 					return x.OperatorUid == r.OperatorUid && isPast(x.Positions, r)
@@ -147,7 +148,7 @@ func isPast(positions []*holdfastv1.Position, r *holdfastv1.RecordPlace) bool {
 	})
 }
 
-// regionMoved reports whether a source from which a vertex gets its records is further in a checkpoint than in the one before.
+// regionMoved reports whether any source upstream of a vertex has advanced since the previous checkpoint.
 func regionMoved(j jobState, v vertexState, p *holdfastv1.Checkpoint) (yes bool) {
 	ForRegion(j, v, func(v vertexState, st subtaskState) {
 		if yes || !hasSource(v) {
@@ -168,7 +169,7 @@ func moved(from []*holdfastv1.Split, to []*holdfastv1.Position) bool {
 	})
 }
 
-// silentlyEnded returns the subtasks for which a checkpoint that is given up still waits.
+// silentlyEnded returns the subtasks that had not acked a checkpoint when it was aborted.
 func silentlyEnded(j jobState) (refs []SubtaskRef) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && !HasAcked(j.Pending, st.Id) {

@@ -10,8 +10,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job can kill its host in a way that no budget foresees. It then moves to the next node, starts from the same checkpoint, and kills
-// that one too. The log cannot tell such a death from a power cut, but it can tell that the job gets nowhere in between.
+// A job can kill its host in a way that no memory budget foresees. It then moves to the next node, starts from the same checkpoint,
+// and kills that node too. The log cannot distinguish such a death from a power cut, but it can see that the job makes no progress
+// in between.
 const (
 	// fatalHosts is how many hosts a job may lose in a row, within fatalWithinMs, before it is suspended.
 	fatalHosts    = 3
@@ -29,7 +30,7 @@ func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *hol
 	}
 	lost := j.LostHosts
 	if ref.Subtask.FencingToken < lost.Index {
-		return nil // it was there before the last loss, so it has not moved there because of it
+		return nil // the subtask was on this node before the last loss, so that loss did not move it here
 	}
 	for len(lost.TimesMs) > 0 && timeMs-lost.TimesMs[0] > fatalWithinMs {
 		lost.Names, lost.TimesMs = lost.Names[1:], lost.TimesMs[1:]

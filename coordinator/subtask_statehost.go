@@ -7,16 +7,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Without checkpoints the state of a subtask whose backend is on hosts belongs to
-// the subtask, and one process of one node has it: its home. The first assignment
-// makes it. Nothing but the end of that process, or that nobody hears of it, ends it,
-// and then the job is suspended: it must never go on from less than it had.
+// In a job without checkpoints, the state of a backend on hosts exists in only one node process: the subtask's home. The first
+// assignment chooses the home. It is lost only if that process ends or stays silent. The job is then suspended, because it must
+// never continue with part of its state missing.
 
 // HasHome reports whether the subtasks of a job are tied to the nodes that hold their state, because it has no checkpoints.
 func HasHome(j jobState) bool { return OnHost(j) && !CheckpointsEnabled(j) }
 
-// checkHome refuses an assignment to a process that is gone, or to another one than
-// the home.
+// checkHome refuses an assignment to a process that is gone or is not the subtask's home.
 func (m *Machine) checkHome(ref SubtaskRef, t *internalv1.AssignTarget) *holdfastv1.Error {
 	if !OnHost(ref.Job) {
 		return nil
@@ -38,8 +36,8 @@ func makeHome(index uint64, ref SubtaskRef, t *internalv1.AssignTarget) {
 	}
 }
 
-// applyLoseHost records that nothing was heard of a process of a node for too long.
-// A late entry does not reach homes that were made after it.
+// applyLoseHost records that a node process has been silent for too long. A delayed entry does not affect homes that were created
+// after it was proposed.
 func (m *Machine) applyLoseHost(index uint64, c *internalv1.LoseHost) *internalv1.CommandResult {
 	found := m.loseHomes(index, c.TimeMs, c.Error, func(st subtaskState) bool {
 		return st.HomeNodeId == c.NodeId && st.HomeIncarnation == c.Incarnation && st.HomeOrigin <= c.Through
@@ -84,7 +82,7 @@ func anyLost(j jobState) (found bool) {
 	return found
 }
 
-// stateGone refuses to resume a job as if nothing were lost.
+// stateGone returns the error that refuses to resume a job whose state is lost.
 func stateGone(j jobState) *holdfastv1.Error {
 	what := ""
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
@@ -96,7 +94,7 @@ func stateGone(j jobState) *holdfastv1.Error {
 		fmt.Sprintf("the state of %s is lost; `holdfast resume --accept-gap` resumes job %q with that state empty", what, j.Spec.Name))
 }
 
-// forgetLost lets subtasks whose state is lost begin from empty, anywhere.
+// forgetLost lets subtasks whose state is lost start with empty state on any node.
 func forgetLost(j jobState) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		if st.HomeLost {
@@ -108,8 +106,7 @@ func forgetLost(j jobState) {
 // Home is the process that has the state of a subtask without checkpoints.
 type Home struct {
 	NodeID, Incarnation string
-	// Origin is the index of the Assign that made it: what a host has of another one
-	// is of no use.
+	// Origin is the index of the Assign that created the home. State that a host keeps from another origin is useless.
 	Origin uint64
 	Lost   bool
 }
@@ -133,7 +130,8 @@ func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 	return address, ok
 }
 
-// leadsAway reports whether a client of one node gets to another one by its address. Many agents have the same one, of loopback.
+// leadsAway reports whether a client of the node from can reach the node to by its address. Many agents share the same loopback
+// address.
 func (view *View) leadsAway(to *internalv1.Node, from string) bool {
 	own := view.NodeRecord(from)
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)

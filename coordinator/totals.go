@@ -12,7 +12,7 @@ import (
 // A client counts from the start of its attempt. The record of the subtask has what the restore point had counted, an ack has the sum of
 // the two, and Restore has what earlier generations counted. So a record counts once, however often it is processed.
 
-// Bounds of the notices of one subtask.
+// Limits on the notices of one subtask: their number, and the lengths of kind and text.
 const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512
 
 // BoundTotals limits the totals that a client reports to one entry for each operator of the chain, with a bounded number of short notices.
@@ -40,7 +40,7 @@ func prefix(text string, bytes int) string {
 func sum(a, b uint64) uint64    { return a + b }
 func larger(a, b uint64) uint64 { return max(a, b) }
 
-// combine returns new totals whose counts are computed from those of two others. Of the notices of a kind the first is kept.
+// combine returns new totals by applying count to the counters of a and b. It keeps the first notice of each kind.
 func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *holdfastv1.OperatorTotals {
 	t := &holdfastv1.OperatorTotals{
 		OperatorUid: a.OperatorUid, RecordsIn: count(a.RecordsIn, b.RecordsIn), RecordsOut: count(a.RecordsOut, b.RecordsOut),
@@ -73,7 +73,7 @@ func addTotals(lists ...[]*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTota
 	return mergeTotals(sum, lists...)
 }
 
-// totalsAt returns the totals of a job at a checkpoint, with those of what it continues from.
+// totalsAt returns the totals of a job at a checkpoint, including the totals of its restore point.
 func totalsAt(j jobState, c *holdfastv1.Checkpoint) []*holdfastv1.OperatorTotals {
 	lists := [][]*holdfastv1.OperatorTotals{j.Restore.GetTotals()}
 	for _, a := range c.GetAcks() {
@@ -106,7 +106,7 @@ func withRejected(j jobState, totals []*holdfastv1.OperatorTotals) []*holdfastv1
 	return totals
 }
 
-// ofJob orders totals as the specification has the operators. Operators that the job no longer has follow, if they dropped records.
+// ofJob sorts totals in the order of the job's operators. Removed operators come last, and only if they dropped records.
 func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.OperatorTotals) {
 	for _, o := range j.Spec.Operators {
 		if i := slices.IndexFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == o.Uid }); i >= 0 {
@@ -141,7 +141,7 @@ func SumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
 	}
 }
 
-// countedBy returns the totals of a subtask with what its attempt has counted.
+// countedBy returns the totals of a subtask plus the counts of its current attempt.
 func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	if !m.Has(feature.OperatorTotals) {
 		return nil

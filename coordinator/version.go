@@ -12,8 +12,8 @@ import (
 // FirstVersion is the cluster version of a log in which none was committed yet.
 const FirstVersion uint32 = 1
 
-// MinVersion and MaxVersion are the lowest and the highest cluster version that this
-// build works at. It raises a cluster to the highest one.
+// MinVersion and MaxVersion are the lowest and the highest cluster version that this build supports. The build raises a cluster to
+// MaxVersion.
 const (
 	MinVersion uint32 = 1
 	MaxVersion uint32 = 11
@@ -28,7 +28,7 @@ type Versions struct{ Min, Max uint32 }
 // Supported returns the range of this build.
 func Supported() Versions { return Versions{MinVersion, MaxVersion} }
 
-// String renders the range for people.
+// String formats the range for messages.
 func (v Versions) String() string {
 	if v.Min == v.Max {
 		return fmt.Sprintf("version %d only", v.Max)
@@ -50,15 +50,14 @@ func (v Versions) Check(cluster uint32) error {
 	return nil
 }
 
-// ClusterVersion returns the committed cluster version: commands of a higher one are
-// not in the log and must not be proposed.
+// ClusterVersion returns the committed cluster version. Commands that need a higher version must not be proposed.
 func (view *View) ClusterVersion() uint32 { return max(view.clusterVersion, FirstVersion) }
 
 // Has reports whether the committed cluster version enables a feature (invariant 7).
 func (view *View) Has(f feature.Feature) bool { return f.EnabledAt(view.ClusterVersion()) }
 
-// wording picks the text of an error that the state keeps. Replicas of version 1 are compared by such texts, so there
-// each stays as the release of that version had it. The texts of refusals are no state and need no such care.
+// wording chooses the text of an error that is stored in the state. At cluster version 1, replicas are compared including such
+// texts, so they must stay exactly as that release wrote them. Refusals are not stored and need no such care.
 func (m *Machine) wording(version1, later string) string {
 	if m.Has(feature.UncomparedTexts) {
 		return later
@@ -66,13 +65,13 @@ func (m *Machine) wording(version1, later string) string {
 	return version1
 }
 
-// requiredVersion returns the cluster version from which on a command may be in the
-// log. 0: this build does not know the command.
+// requiredVersion returns the lowest cluster version that allows a command in the log, or 0 if this build does not know the
+// command.
 func requiredVersion(c *internalv1.Command) uint32 {
 	switch c.GetCommand().(type) {
 	case nil:
 		return 0
-	// A command that comes with a version is a case of its own here.
+	// Each command that a later version introduced needs a case here.
 	case *internalv1.Command_RedirectSink, *internalv1.Command_DiscardOutput:
 		return feature.OutputDecisions.Version()
 	case *internalv1.Command_TakeOver, *internalv1.Command_Rollback, *internalv1.Command_LockJob, *internalv1.Command_GiveUpCandidate,
@@ -122,7 +121,7 @@ func (view *View) ClusterVersionDue(members []string) *internalv1.Command {
 func (view *View) VersionRises(members []string) bool {
 	for _, id := range members {
 		if view.NodeRecord(id) == nil {
-			return view.ClusterVersion() < MaxVersion // it registers when it has started
+			return view.ClusterVersion() < MaxVersion // the member registers once it has started
 		}
 	}
 	return view.ClusterVersionDue(members) != nil

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of a job's graph, as Flink has them. The machine judges by them, so another one needs a cluster version.
+// Limits of a job's graph, as in Flink. The machine enforces them, so changing one needs a new cluster version.
 const (
 	// MaxParallelism bounds the subtasks and the key groups of an operator.
 	MaxParallelism = 1 << 15
@@ -104,7 +104,7 @@ func setKeyGroups(v vertexState) {
 	}
 }
 
-// checkSplits refuses an answer to discovery that the job cannot run on.
+// checkSplits refuses discovered splits that the job cannot run on.
 func checkSplits(j jobState, v vertexState, splits []*holdfastv1.Split) *holdfastv1.Error {
 	if src := sourceOf(j, v); len(splits) == 0 && (src.GetTopicPattern() == "" || src.GetDiscoveryIntervalMs() == 0) {
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND, fmt.Sprintf("the source %q has no splits", v.OperatorUid))
@@ -162,8 +162,8 @@ func descriptor(j jobState, id *holdfastv1.StateId) *holdfastv1.StateDescriptor 
 	return nil
 }
 
-// splitsOf returns the splits of one subtask. Keyed by partition, they follow
-// the key groups; else they are dealt out in order.
+// splitsOf returns the splits of one subtask. In a job keyed by partition they follow the key groups; otherwise they are
+// distributed round-robin.
 func splitsOf(v vertexState, st subtaskState) []*holdfastv1.Split {
 	if v.Parallelism == 1 {
 		return v.Splits
@@ -177,8 +177,7 @@ func splitsOf(v vertexState, st subtaskState) []*holdfastv1.Split {
 	return out
 }
 
-// hasSplit reports whether a split is of a subtask. It is for ever: splits are only added
-// after the others.
+// hasSplit reports whether split i belongs to a subtask. The answer never changes, because new splits are only appended.
 func hasSplit(v vertexState, st subtaskState, i int) bool {
 	if v.CoPartitioned {
 		p := v.Splits[i].Partition
@@ -187,9 +186,9 @@ func hasSplit(v vertexState, st subtaskState, i int) bool {
 	return uint32(i)%v.Parallelism == st.Index
 }
 
-// startSplits returns the splits of a subtask with the offsets from which a new
-// attempt reads, and what these are of: the position in the restored checkpoint, else the stored
-// start; or where reading can continue after a gap that a person accepted.
+// startSplits returns the splits of a subtask, with the offsets at which a new attempt starts and the ids that those offsets refer
+// to. An offset is the position in the restored checkpoint or else the recorded start, unless the user has accepted a gap; then it
+// is the end of the gap.
 func startSplits(j jobState, v vertexState, st subtaskState) []*holdfastv1.Split {
 	out := make([]*holdfastv1.Split, 0, len(v.Splits))
 	own := map[splitKey]*holdfastv1.Split{}
@@ -214,7 +213,7 @@ func startSplits(j jobState, v vertexState, st subtaskState) []*holdfastv1.Split
 			}
 		}
 	}
-	for _, g := range j.AcceptedGaps { // the newest counts; of a topic that was created again it is lower
+	for _, g := range j.AcceptedGaps { // the newest gap wins, even if it is lower because the topic was recreated
 		if n := own[splitKey{g.Topic, g.Partition}]; n != nil && n.StartOffset != nil {
 			n.StartOffset, n.LeaderEpoch, n.TopicId, n.ClusterId = &g.NextOffset, nil, nil, ""
 		}
@@ -228,8 +227,7 @@ type splitKey struct {
 	partition uint32
 }
 
-// restoredPositions collects the positions of a vertex in the newest completed
-// checkpoint, or in what the job was submitted with.
+// restoredPositions collects the positions of a vertex in the newest completed checkpoint, or in the job's restore point.
 func restoredPositions(j jobState, v vertexState, st subtaskState) []*holdfastv1.Position {
 	if fromRestore(j, st) {
 		for _, r := range j.Restore.Positions {

@@ -9,15 +9,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// View is the state of a [Machine], for those who only read it. None of its methods changes the state. Readers share the lock that
-// Apply holds exclusively.
+// View gives read-only access to the state of a [Machine]. Readers share the lock that Apply holds exclusively.
 //
 // A result belongs to the caller, and no later Apply changes it. The exceptions are the methods in view_records.go.
 type View struct {
 	keyed KeyedState
 
 	nextSubtaskID uint64
-	// clusterVersion is the committed one, 0 before the first.
+	// clusterVersion is the committed cluster version, or 0 if none was committed yet.
 	clusterVersion uint32
 	jobs           []jobState // in the order of their creation
 	nodes          []*internalv1.Node
@@ -28,7 +27,7 @@ type View struct {
 
 	// Indexes over the above, rebuilt by Restore.
 	byID      map[string]jobState
-	byName    map[string]jobState // the newest of each name that is no candidate
+	byName    map[string]jobState // the newest job of each name, excluding candidates
 	bySubtask map[uint64]SubtaskRef
 	bySession map[string]uint64
 	byRequest map[string]*internalv1.Request
@@ -49,7 +48,7 @@ type SubtaskView struct {
 	// NodeID is the node that has the attempt.
 	NodeID             string
 	CheckpointsEnabled bool
-	// AtLeastOnce: a checkpoint may have records that positions of other subtasks do not cover yet.
+	// AtLeastOnce is set if a checkpoint may include the effects of records that other subtasks' positions do not cover yet.
 	AtLeastOnce bool
 	// Pending is the checkpoint that waits for this subtask's ack, nil if none.
 	Pending *PendingView
@@ -58,12 +57,12 @@ type SubtaskView struct {
 	// LastAborted is the newest aborted checkpoint of this attempt, with its reason.
 	LastAborted   uint64
 	AbortedReason *holdfastv1.Error
-	// Backend is where the working state is; OnHost: on the host of the subtask.
+	// Backend is the name of the state backend. OnHost is set if it keeps the working state on the subtask's host.
 	Backend string
 	OnHost  bool
-	// Resumable: another stream may go on with the attempt.
+	// Resumable is set if another stream may continue the attempt.
 	Resumable bool
-	// LeavesAtCheckpoint: if its node stops, the leader ends the attempt with a checkpoint.
+	// LeavesAtCheckpoint is set if the leader ends the attempt at a checkpoint when its node stops.
 	LeavesAtCheckpoint bool
 	// Moved says that the last attempt ended at a checkpoint, because the subtask moves to another node or process.
 	Moved bool
@@ -72,13 +71,13 @@ type SubtaskView struct {
 	// OutputPending is the pending checkpoint that waits for the output of this subtask,
 	// 0 for none.
 	OutputPending uint64
-	// RestoredCheckpoint is what the attempt begins from, 0 for empty.
+	// RestoredCheckpoint is the checkpoint that the attempt starts from, or 0 for empty state.
 	RestoredCheckpoint uint64
-	// Loading: the state of the attempt is not whole yet, and the client is not told
-	// of it. LoadedChunks of it are there.
+	// Loading is set while the attempt's state is incomplete; the client does not get its assignment until then. LoadedChunks
+	// counts the chunks loaded so far.
 	Loading      bool
 	LoadedChunks uint64
-	// Home has the state of a subtask without checkpoints; the zero Home: none yet.
+	// Home is the process that holds the state of a subtask without checkpoints. It is zero before the first assignment.
 	Home Home
 }
 
@@ -88,7 +87,7 @@ type PendingView struct {
 	TriggeredMs int64
 	Kind        holdfastv1.CheckpointKind
 	Then        holdfastv1.BarrierThen
-	// InFlight is how many bytes may be on their way to the subtask at its cut; 0: none.
+	// InFlight is how many bytes of in-flight records the subtask may store in the checkpoint. 0 means that it must align.
 	InFlight int
 }
 
@@ -214,7 +213,7 @@ func (view *View) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *h
 // and whether their start offsets must be resolved.
 func (view *View) Undiscovered(jobID string) (uids []string, resolve bool) {
 	j := view.byID[jobID]
-	if j == nil || !Assignable(j.Status) || j.Candidate { // a candidate gets what the job has that it takes over
+	if j == nil || !Assignable(j.Status) || j.Candidate { // a candidate inherits the splits of the job that it takes over
 		return nil, false
 	}
 	for _, v := range j.Vertices {
@@ -285,7 +284,7 @@ func (view *View) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, 
 	return id, d, hasCheckpoint(j, sel.CheckpointId)
 }
 
-// StateView names where a state is.
+// StateView describes where a state is stored.
 type StateView struct {
 	StateID     uint32
 	Descriptor  *holdfastv1.StateDescriptor

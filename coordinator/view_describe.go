@@ -16,7 +16,7 @@ import (
 func (view *View) Summaries() []*holdfastv1.JobSummary {
 	out := make([]*holdfastv1.JobSummary, 0, len(view.jobs))
 	for _, j := range view.jobs {
-		if !j.Candidate && j.ReplacedByJobId == "" { // the history of a job has them
+		if !j.Candidate && j.ReplacedByJobId == "" { // the others appear in their job's history
 			out = append(out, summary(j))
 		}
 	}
@@ -80,8 +80,8 @@ func (view *View) Describe(id string) *holdfastv1.JobDescription {
 	return d
 }
 
-// describePositions are those of the newest completed checkpoint, with what the reader
-// knew of the ends of its splits at the cut; else the start positions.
+// describePositions returns a subtask's positions in the newest completed checkpoint, with the split ends that the reader knew
+// then. Without a checkpoint it returns the start positions.
 func describePositions(j jobState, v vertexState, st subtaskState) []*holdfastv1.Position {
 	if len(st.FinishedPositions) > 0 {
 		return FullPositions(st.FinishedPositions)
@@ -130,7 +130,7 @@ func (view *View) Checkpoints(id string) ([]*holdfastv1.Checkpoint, *holdfastv1.
 	return out, counts(j)
 }
 
-// withoutHandles clones what people look at: handles may be megabytes.
+// withoutHandles clones a checkpoint for display, without its handles, which may take megabytes.
 func withoutHandles(c *holdfastv1.Checkpoint) *holdfastv1.Checkpoint {
 	out := &holdfastv1.Checkpoint{
 		Id: c.Id, Status: c.Status, Trigger: c.Trigger, TriggeredMs: c.TriggeredMs, EndedMs: c.EndedMs, Reason: proto.CloneOf(c.Reason),
@@ -166,7 +166,7 @@ func (view *View) DescribeCheckpoint(jobID string, id uint64) (*holdfastv1.Descr
 	return &holdfastv1.DescribeCheckpointResponse{Checkpoint: c, Missing: missingAcks(view.byID[jobID], c)}, nil
 }
 
-// counts completes the counted with what is under way.
+// counts returns a job's checkpoint counters, including the pending checkpoint.
 func counts(j jobState) *holdfastv1.CheckpointCounts {
 	c := proto.CloneOf(j.Counts)
 	if j.Pending != nil {
@@ -237,7 +237,8 @@ func (view *View) describeGenerations(j jobState) (out []*holdfastv1.Generation)
 	return out
 }
 
-// whyWaits says what keeps a candidate from taking over beside its own processes, which the leader alone knows; nil: nothing.
+// whyWaits returns what keeps a candidate from taking over, or nil. It does not consider missing processes, which only the leader
+// knows about.
 func whyWaits(old jobState) *holdfastv1.Error {
 	switch {
 	case old.Stopping && !IsCut(old.Pending):

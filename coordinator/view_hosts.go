@@ -12,20 +12,19 @@ import (
 
 // RestorePoint is the snapshot that an attempt starts from.
 type RestorePoint struct {
-	// CheckpointID is 0 where it begins from empty.
+	// CheckpointID is 0 if the attempt starts with empty state.
 	CheckpointID uint64
-	// Handles are those of the same subtask in a checkpoint of the job itself, without
-	// the operator state and what was in flight.
+	// Handles are the subtask's handles in one of the job's own checkpoints, without operator state and in-flight records.
 	Handles []*holdfastv1.StateHandle
-	// Token is the attempt that made them: a copy that it left may stand for them.
+	// Token identifies the attempt that wrote the handles. A local copy left by that attempt may be used instead of them.
 	Token uint64
-	// OperatorState is that of all subtasks of the chain, in the order of their indexes,
-	// in a checkpoint of the job itself; nil for a subtask without any.
+	// OperatorState holds the operator state of every subtask of the chain, by index, in one of the job's own checkpoints. An
+	// element is nil for a subtask without operator state.
 	OperatorState []*holdfastv1.StateHandle
-	// InFlight is what was on its way to the subtask in a checkpoint of the job itself, nil for nothing.
+	// InFlight holds the subtask's in-flight records in one of the job's own checkpoints, or is nil.
 	InFlight *holdfastv1.StateHandle
-	// From is set where the job's restore is the restore point, and nil where it is a
-	// checkpoint of the job itself.
+	// From is set if the attempt starts from the snapshot that the job was submitted with. It is nil for one of the job's own
+	// checkpoints.
 	From *internalv1.Restore
 }
 
@@ -57,7 +56,7 @@ func (view *View) RestorePointOf(subtask uint64) (RestorePoint, bool) {
 	return rp, true
 }
 
-// OperatorStateLimitOf bounds the operator state of a subtask of a job, in bytes.
+// OperatorStateLimitOf returns the maximum size in bytes of the operator state of one subtask of a job.
 func (view *View) OperatorStateLimitOf(jobID string) int {
 	return OperatorStateLimit(view.byID[jobID].GetSpec().GetStateBackend().GetName())
 }
@@ -105,7 +104,7 @@ type Deletion struct {
 	// Files are relative to the job's directory. One that ends with a slash is a
 	// directory with everything in it.
 	Files []string
-	// All: the whole directory of the job.
+	// All is set if the job's whole directory is to be deleted.
 	All bool
 	// Restored is the directory of a snapshot that the job claimed, "" for none.
 	Restored string
@@ -118,7 +117,7 @@ func (view *View) Deletions() []Deletion {
 	var out []Deletion
 	for _, j := range view.jobs {
 		d := Deletion{JobID: j.JobId, DirectoryID: directoryID(j), Directory: j.Spec.Checkpoint.GetDirectory(), Files: slices.Clone(j.Deletions)}
-		// A job that has ended is read for the last time by what is still written.
+		// Exports that are still being written read from the directory of the ended job.
 		d.All = j.DeleteDirectory && !slices.ContainsFunc(j.History, pinned) &&
 			(j.OutputHeir == "" && j.SharedDirectoryId == "" || view.unpublishedIn(directoryURL(j), "") == nil)
 		if j.DeleteRestored && view.unpublishedIn(j.Restore.GetFrom().GetPath(), j.Restore.GetOwnerJobId()) == nil {
@@ -159,11 +158,11 @@ func WrittenFiles(c *holdfastv1.Checkpoint) (files []string) {
 type Export struct {
 	JobID        string
 	CheckpointID uint64
-	// Savepoint: into a directory of its own below SavepointDirectory. Else its
-	// _metadata, and what memory has of it, into its own directory.
+	// Savepoint is set if the checkpoint is written to a new directory below SavepointDirectory. Otherwise its _metadata, and any
+	// state of the memory backend, go into the checkpoint's own directory.
 	Savepoint          bool
 	SavepointDirectory string
-	// Backend and Directory are those of the job.
+	// Backend and Directory are the job's state backend and checkpoint directory.
 	Backend, Directory string
 }
 
@@ -175,7 +174,7 @@ func (view *View) Exports() []Export {
 		for i := len(j.History) - 1; i >= 0; i-- {
 			c := j.History[i]
 			if !metadataDue(j, c) && !pinned(c) {
-				continue // nearly all of them, twenty times a second
+				continue // the common case; this runs twenty times a second
 			}
 			e := Export{JobID: j.JobId, CheckpointID: c.Id, Backend: j.Spec.StateBackend.GetName(), Directory: j.Spec.Checkpoint.GetDirectory()}
 			if metadataDue(j, c) {
@@ -211,14 +210,13 @@ type Snapshot struct {
 	// changed.
 	Checkpoint *holdfastv1.Checkpoint
 	Vertices   []SnapshotVertex
-	// Sinks are those that the manifest names, with what of their output up to the
-	// checkpoint is not published. Files of units are relative to the job's directory;
-	// those of sinks that a restore took over are URLs. They are shared with the machine
-	// and must not be changed.
+	// Sinks lists the sinks for the manifest, each with its unpublished output up to the checkpoint. Files of units are relative to
+	// the job's directory, except that those of taken-over sinks are URLs. The sinks are shared with the machine and must not be
+	// changed.
 	Sinks []*holdfastv1.SinkSnapshot
-	// Moved: a source was moved since the metadata may have been written.
+	// Moved is set if a source was moved after the metadata may have been written.
 	Moved bool
-	// Totals, ClosedWindows and Readings are those at the checkpoint, with what the job continued from.
+	// Totals, ClosedWindows and Readings hold the values at the checkpoint, including those that the job inherited.
 	Totals        []*holdfastv1.OperatorTotals
 	ClosedWindows []*holdfastv1.ClosedWindows
 	Readings      []*holdfastv1.Reading
@@ -226,7 +224,7 @@ type Snapshot struct {
 
 // SnapshotVertex is a chain of operators in a Snapshot.
 type SnapshotVertex struct {
-	// OperatorUID is the source; Chain names all operators, it first.
+	// OperatorUID is the first operator of the chain. Chain lists all of its operators, starting with that one.
 	OperatorUID            string
 	Chain                  []string
 	Parallelism, KeyGroups uint32

@@ -9,16 +9,15 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
-// Agents are members without a vote that come and go. What the leader has about them is soft state.
+// Agents are non-voting members that join and leave freely. The leader keeps only soft state about them.
 
-// agentWatch is since when agents were silent, and since when nothing but agents of older builds stands in the way of
-// a higher cluster version.
+// agentWatch tracks how long agents have been silent, and how long outdated agents alone have blocked a higher cluster version.
 type agentWatch struct {
 	heard map[string]time.Time
 	held  time.Time // zero: nothing is held up
-	// beside has the streams that were on agents, by instance id.
+	// beside holds the streams that were connected to agents, by instance id.
 	beside map[string]beside
-	// back is since when the leader knows a process of an agent, by node id and incarnation.
+	// back holds the time when the leader first saw each agent process, by node id and incarnation.
 	back map[string]time.Time
 }
 
@@ -76,7 +75,8 @@ func (d *Driver) RaiseVersion(now time.Time, view *coordinator.View, voters, age
 	return c
 }
 
-// forgetNodes drops the reports of nodes that are members no more, and what no node has had for long.
+// forgetNodes drops the reports of nodes that have left the cluster, and the entries of streams that no node has reported for a
+// long time.
 func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 	maps.DeleteFunc(d.agents.back, func(process string, _ time.Time) bool {
 		return !slices.ContainsFunc(view.NodeRecords(), func(n *internalv1.Node) bool { return n.NodeId+n.Incarnation == process })
@@ -91,15 +91,15 @@ func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 	}
 }
 
-// A program beside an agent has its streams there. While the agent is away they are on other nodes, and they go back
-// when it is there again: else every upgrade of the agents would leave all of them with the voters. The nodes that have them
-// meanwhile are told whose they are, and tell the next leader.
+// A program that runs next to an agent connects its streams to that agent. While the agent is down, the streams use other nodes,
+// and they move back when it returns. Otherwise every upgrade of the agents would leave all streams on the voters. The temporary
+// hosts learn which agent each stream belongs to, and report that to the next leader.
 
-// beside is the agent that a stream was on last.
+// beside records the agent that last hosted a stream.
 type beside struct {
-	// name is the agent's: its id may be another one after a restart.
+	// name is the agent's name. Its id may change when it restarts.
 	name string
-	// at is when a node had it last, left since when it is elsewhere.
+	// at is when any node last reported the stream. left is when the stream left its agent.
 	at, left time.Time
 }
 
@@ -156,8 +156,8 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	return out
 }
 
-// allBack reports whether the agents of all streams of a job that are elsewhere have been back for the session timeout: in a
-// rolling restart of the agents, a region would begin again for each of them.
+// allBack reports whether the agents of all of a job's displaced streams have been back for the session timeout. Without this wait,
+// a rolling restart of the agents would restart a region once for each agent.
 func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool {
 	since := time.Time{}
 	for _, r := range d.reports {
@@ -178,7 +178,7 @@ func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool
 	return now.Sub(since) >= d.cfg.SessionTimeout
 }
 
-// agentNamed finds the agent of a stream, if it was heard of since the stream left it.
+// agentNamed returns the agent of a stream, if the agent has reported since the stream left it.
 func (d *Driver) agentNamed(now time.Time, view *coordinator.View, was beside) *internalv1.Node {
 	i := slices.IndexFunc(view.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// assign proposes streams for the subtasks that have none. A job begins only
-// when there is a slot for each; later each takes what it gets, and a region all or nothing.
+// assign proposes streams for the subtasks that have none. A job starts only when every subtask has a slot. After that, subtasks
+// are assigned as slots become free, and a region is always assigned as a whole.
 func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	regions, alone := d.waiting(now, j, t)
 	if len(regions)+len(alone) == 0 {
@@ -23,7 +23,7 @@ func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job
 		return nil
 	}
 	var targets []*internalv1.AssignTarget
-	for _, region := range regions { // they come first: not every stream can have a part of one
+	for _, region := range regions { // regions come first, because not every stream can run their subtasks
 		before := free.copy()
 		more, missing := free.pick(view, region)
 		if len(missing) > 0 || len(targets)+len(more) > maxTargets {
@@ -42,8 +42,8 @@ func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job
 	}}}
 }
 
-// waiting lists the subtasks that may be assigned now: those of each region that has no attempt any more, with the ones that
-// had finished, and those that are in none.
+// waiting lists the subtasks that may be assigned now: all subtasks, even finished ones, of each region that has no running
+// attempt, and the waiting subtasks outside regions.
 func (d *Driver) waiting(now time.Time, j *internalv1.Job, t *jobTimers) (regions [][]coordinator.SubtaskRef, alone []coordinator.SubtaskRef) {
 	due := func(v *internalv1.Vertex, st *internalv1.Subtask) bool {
 		waiting := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING
@@ -84,9 +84,8 @@ func (d *Driver) enough(now time.Time, view *coordinator.View, j *internalv1.Job
 	return len(d.unmatched(now, view, j)) == 0
 }
 
-// restartDue reports whether the backoff of a failed subtask has passed. It is as long
-// as it was set, from when this leader first saw it: the times in the log are
-// another node's, whose wall clock may be ahead or behind.
+// restartDue reports whether the restart delay of a failed subtask has passed. The delay counts from when this leader first saw the
+// failure, because the times in the log come from another node's clock.
 func (d *Driver) restartDue(now time.Time, j *internalv1.Job, t *jobTimers) bool {
 	if t.notBefore != j.Restart.NotBeforeMs {
 		t.notBefore = j.Restart.NotBeforeMs
@@ -96,5 +95,5 @@ func (d *Driver) restartDue(now time.Time, j *internalv1.Job, t *jobTimers) bool
 	return !now.Before(t.restartAt)
 }
 
-// maxTargets bounds one Assign, so that it always fits a command. A region fits one.
+// maxTargets limits the subtasks in one Assign, so that it always fits into a command. A whole region fits into one Assign.
 const maxTargets = coordinator.MaxRegion

@@ -28,8 +28,8 @@ func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1
 	if !coordinator.CheckpointsEnabled(j) {
 		return nil
 	}
-	// As in Flink the pause follows a completed checkpoint, not one that failed. It
-	// may have come and gone between two steps.
+	// As in Flink, the minimum pause follows only a completed checkpoint, not a failed one. A checkpoint may have begun and
+	// completed between two steps.
 	if t.completed != j.LatestCompleted {
 		t.completed, t.completedAt = j.LatestCompleted, now
 	}
@@ -48,7 +48,7 @@ func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1
 	}}}
 }
 
-// cutTimeout is that of a savepoint of a job without checkpoints, which has no setting for it.
+// cutTimeout is the savepoint timeout of a job without periodic checkpoints, which has no checkpoint timeout.
 const cutTimeout = 10 * time.Minute
 
 // expired returns why the pending checkpoint is to be aborted: it takes too long without progress, or it waits for a process
@@ -75,8 +75,8 @@ func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfa
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
 }
 
-// stuck proposes to end an attempt that has had one current record for as long as the checkpoint was pending. While a host of the job
-// is silent none is accused: it may wait for that one.
+// stuck proposes to end an attempt that has been processing the same record for as long as the checkpoint was pending. It blames no
+// attempt while a host of the job is silent, because the attempt may be waiting for that host.
 func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) (c *internalv1.Command) {
 	heard := true
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -99,9 +99,8 @@ func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) 
 	return c
 }
 
-// yieldTime is how long a periodic checkpoint waits for a savepoint that somebody has
-// asked for in vain. Whoever asks is told of a checkpoint's end a little later than the
-// leader: where checkpoints follow each other closely the savepoint would never begin.
+// yieldTime is how long a periodic checkpoint waits for a savepoint request that was refused. The requester learns of a
+// checkpoint's end slightly later than the leader, so with back-to-back checkpoints the savepoint would otherwise never begin.
 const yieldTime = time.Second
 
 // Yield records that a requested checkpoint could not start because the given one was pending. The job's next periodic
@@ -112,7 +111,7 @@ func (d *Driver) Yield(jobID string, pending uint64) {
 	}
 }
 
-// yields reports whether the next periodic checkpoint gives way now.
+// yields reports whether the next periodic checkpoint must wait for a requested one.
 func (t *jobTimers) yields(now time.Time, j *internalv1.Job) bool {
 	if t.yieldAfter == 0 || j.NextCheckpointId != t.yieldAfter+1 {
 		return false
@@ -123,12 +122,11 @@ func (t *jobTimers) yields(now time.Time, j *internalv1.Job) bool {
 	return now.Sub(t.yieldSince) < yieldTime
 }
 
-// endRetry is the pause after a last checkpoint that failed.
+// endRetry is the pause before a failed final checkpoint is retried.
 const endRetry = time.Second
 
-// lastCheckpointDue reports whether a checkpoint begins early: every subtask that still
-// runs is at the end of its input and waits for one whose cut is after it (protocol
-// 8.2). Soft state is enough: a host repeats what it reports, and a checkpoint too many
+// lastCheckpointDue reports whether a checkpoint should begin early, because every running subtask has reached the end of its input
+// and waits for a final checkpoint (protocol 8.2). Soft state is enough here: hosts repeat their reports, and an extra checkpoint
 // does no harm.
 func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimers) bool {
 	if !d.some.atEnd {
@@ -136,7 +134,7 @@ func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimer
 	}
 	after, ok := d.endOfInput(now, j)
 	if !ok || j.LatestCompleted > after {
-		return false // for this one they finish now
+		return false // they are about to finish with this checkpoint
 	}
 	pause := min(endRetry, time.Duration(j.Spec.Checkpoint.IntervalMs)*time.Millisecond)
 	if !t.endBegin.IsZero() && now.Sub(t.endBegin) < pause {
@@ -146,8 +144,8 @@ func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimer
 	return true
 }
 
-// endOfInput reports whether every subtask that still runs is at the end of its input,
-// and the checkpoint above which all of them finish.
+// endOfInput reports whether every running subtask has reached the end of its input. They all finish with the first checkpoint
+// whose id is greater than after.
 func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok bool) {
 	ok = true
 	running := false
@@ -175,7 +173,8 @@ func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.Ope
 	return r.bySession[st.SessionId]
 }
 
-// goesOn reports whether a job may have periodic checkpoints: all of it runs, or what does not had time to come back.
+// goesOn reports whether a job may take periodic checkpoints: either all of its subtasks run, or the missing ones have had time to
+// return.
 func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) bool {
 	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		t.waitsSince = time.Time{}
@@ -187,7 +186,7 @@ func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job
 	return now.Sub(t.waitsSince) >= d.cfg.SessionTimeout && len(coordinator.StandIns(j, view.ClusterVersion())) > 0
 }
 
-// drain begins a checkpoint at once, whatever interval and pause say, if a node that stops waits for one.
+// drain begins a checkpoint immediately, ignoring the interval and the minimum pause, if a stopping node waits for one.
 func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	if !d.some.draining || j.Stopping || now.Sub(t.drainBegin) < drainRetry {
 		return nil
@@ -207,14 +206,14 @@ func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job,
 	}}}
 }
 
-// drainRetry is the least time between two such checkpoints of a job.
+// drainRetry is the minimum time between two checkpoints that a job takes for a stopping node.
 const drainRetry = time.Second
 
 // ReportedFor is how long an attempt that reports each record waits for a checkpoint. Reporting is slow, and a checkpoint
 // ends it.
 const ReportedFor = 30 * time.Second
 
-// anyReports reports whether an attempt of the job says which records it takes.
+// anyReports reports whether any attempt of the job reports each record that it processes.
 func anyReports(j *internalv1.Job) (found bool) {
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) { found = found || coordinator.ReportsRecords(st) })
 	return found

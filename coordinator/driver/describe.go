@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// unmatched returns the subtasks of a job that wait and for which there is no stream, if every other one takes one.
+// unmatched returns the waiting subtasks of a job that would be left without a stream after all free streams were assigned.
 func (d *Driver) unmatched(now time.Time, view *coordinator.View, j *internalv1.Job) []coordinator.SubtaskRef {
 	var want []coordinator.SubtaskRef
 	done := coordinator.FinishedForGood(j)
@@ -72,7 +72,7 @@ func (d *Driver) anyStream(now time.Time, job string) bool {
 	return d.anyRuns(now, job, func(standby) bool { return true })
 }
 
-// anyRuns looks for a stream of a job, with a subtask or without.
+// anyRuns reports whether any stream of a job, busy or free, satisfies match.
 func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bool {
 	for node, r := range d.reports {
 		if now.Sub(r.at) > d.cfg.NodeSilence {
@@ -87,16 +87,17 @@ func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bo
 	return false
 }
 
-// A job with operators elsewhere waits for several programs, so who reads what it waits for is told which are there.
+// A job whose operators run in several programs waits for all of them, so the description of a waiting job lists the programs that
+// are connected.
 
-// maxShownPrograms and maxShownUIDs bound what is said of them.
+// maxShownPrograms and maxShownUIDs limit the length of that list.
 const maxShownPrograms, maxShownUIDs = 4, 4
 
 func elsewhere(j *internalv1.Job, uid string) bool {
 	return slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid && o.Elsewhere != nil })
 }
 
-// lacks says that nobody has the code of an operator.
+// lacks returns the message that no connected program has the code of an operator.
 func (d *Driver) lacks(now time.Time, j *internalv1.Job, uid string) string {
 	text := fmt.Sprintf("no process of the program has the operator %q", uid)
 	if elsewhere(j, uid) {
@@ -108,7 +109,7 @@ func (d *Driver) lacks(now time.Time, j *internalv1.Job, uid string) string {
 	return text + "; connected: " + d.connected(now, j.JobId)
 }
 
-// connected lists the programs of a job that have streams, told apart by the operators that they have.
+// connected lists the connected programs of a job. Programs are distinguished by their operators.
 func (d *Driver) connected(now time.Time, job string) string {
 	programs := map[string]map[string]bool{} // processes
 	d.anyRuns(now, job, func(s standby) bool {
@@ -139,7 +140,7 @@ func (d *Driver) connected(now time.Time, job string) string {
 	return strings.Join(all, "; ")
 }
 
-// keepFlows gives the streams of a new report what the one before it said of their flow: hosts say it once.
+// keepFlows copies the flow statistics of the previous report to the streams of a new report, because hosts send them only once.
 func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	for _, s := range streams {
 		if s.Flow == nil {
@@ -177,7 +178,7 @@ func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfas
 	})
 }
 
-// flows returns a function that gives what the host of a running subtask has reported of late, or nil.
+// flows returns a function that looks up the recently reported flow statistics of a running subtask, or nil.
 func (d *Driver) flows(now time.Time, j *internalv1.Job) func(*internalv1.Subtask) *holdfastv1.SubtaskFlow {
 	type attempt struct{ subtask, token uint64 }
 	flows := map[attempt]*holdfastv1.SubtaskFlow{}

@@ -12,30 +12,27 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// lookEvery is how often lost subtasks are looked for while no host reports anything: all that is left then are timers.
+// lookEvery is how often the driver looks for lost subtasks while no reports arrive. Only timeouts can change anything then.
 const lookEvery = 100 * time.Millisecond
 
 // Config holds the leader's time limits. They decide only when work is reassigned, never who may write (invariant 1).
 type Config struct {
-	// SessionTimeout is how long a subtask waits for a process or a host of
-	// which nothing is heard.
+	// SessionTimeout is how long a subtask waits for a silent process or host.
 	SessionTimeout time.Duration
-	// ReconnectGrace is how long the process of a stream that ended may take to
-	// come back.
+	// ReconnectGrace is how long a process may take to reconnect after its stream has ended.
 	ReconnectGrace time.Duration
-	// NodeSilence is how old a host's report may be before what it says of
-	// its streams counts as unknown.
+	// NodeSilence is the age at which a host's report becomes stale, and the state of its streams counts as unknown.
 	NodeSilence time.Duration
-	// KeepState is how long the state of a job can be had that was ended, or has failed.
+	// KeepState is how long the state of a cancelled or failed job is kept.
 	KeepState time.Duration
-	// TakeOver is how long a new version of a program waits for the cut of the one before it, and Unattended how long that
-	// one stands by after the last process of the new one is gone.
+	// TakeOver is how long a new version of a program waits for the old version's final checkpoint. Unattended is how long the old
+	// version stands by after the last process of the new version has gone.
 	TakeOver, Unattended time.Duration
-	// AgentTimeout is how long nothing may be heard of an agent until it is removed, and how long one of an older build
-	// holds up a higher cluster version.
+	// AgentTimeout is how long an agent may be silent before it is removed. It also limits how long an outdated agent delays a
+	// higher cluster version.
 	AgentTimeout time.Duration
-	// ScaleUp and ScaleDown are how long the slots of a job must allow a higher parallelism, or a lower one, before it gets that, if
-	// its program leaves it to the cluster.
+	// ScaleUp and ScaleDown apply to jobs that leave their parallelism to the cluster. They are how long the job's slots must allow
+	// a higher or a lower parallelism before the job is rescaled.
 	ScaleUp, ScaleDown time.Duration
 	// MaxBacklogBytes is how much output may wait in one sink; 0 means no limit.
 	MaxBacklogBytes uint64
@@ -52,15 +49,15 @@ func DefaultConfig() Config {
 type Driver struct {
 	cfg   Config
 	since time.Time // start of this leadership
-	// releases are those of attached programs that have streams, with the time when they were first seen.
+	// releases maps each connected release of an attached program to the time when it was first seen.
 	releases map[string]time.Time
 
 	reports  map[string]report     // by node
-	some     some                  // of what hosts report rarely
-	lookAt   time.Time             // when lost subtasks are looked for next; zero: at once, for a host has reported
-	missing  map[string]time.Time  // by session: since when it is not reported
+	some     some                  // which rare entries the reports contain
+	lookAt   time.Time             // time of the next search for lost subtasks; zero means immediately
+	missing  map[string]time.Time  // by session: when it first went unreported
 	jobs     map[string]*jobTimers // by job id
-	there    map[string]*presence  // by job id, of generations
+	there    map[string]*presence  // the processes seen of each generation, by job id
 	quotasAt time.Time             // when quotas are looked at next
 	agents   agentWatch
 	spread   spread
@@ -68,8 +65,7 @@ type Driver struct {
 	processes knownProcesses
 }
 
-// some reports whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
-// every job.
+// some records which rare kinds of entries occur in any report, so that a step need not search for them once for every job.
 type some struct{ exited, full, atEnd, draining bool }
 
 type report struct {
@@ -83,8 +79,8 @@ type report struct {
 	full        []string                            // jobs whose output asks for a checkpoint
 	exited      []string                            // processes that a supervisor reported gone
 	inHand      map[string]*internalv1.RecordInHand // by session
-	stopped     []string                            // sessions that their clients closed unasked
-	lately      []string                            // slots that had a stream on this agent
+	stopped     []string                            // sessions that their clients closed on their own
+	lately      []string                            // slots that recently had a stream on this agent
 	memory      *internalv1.MemoryWarning           // nil: there is enough
 }
 
@@ -94,26 +90,26 @@ type jobTimers struct {
 	lastBegin    time.Time
 	pendingID    uint64
 	pendingSince time.Time
-	aloneSince   time.Time // since when it waits for a subtask without a process; zero: it does not
+	aloneSince   time.Time // when the job began to wait for a subtask without a process, or zero
 	completed    uint64    // the newest completed checkpoint that this leader saw
 	completedAt  time.Time // and when it first saw it
-	notBefore    int64     // the machine's wall time that restartAt stands for
+	notBefore    int64     // the wall time in the log that corresponds to restartAt
 	restartAt    time.Time // zero: at once
-	yieldAfter   uint64    // after this checkpoint a periodic one gives way
-	yieldSince   time.Time // zero: it is still pending, as far as seen
+	yieldAfter   uint64    // after this checkpoint, periodic ones wait for a requested one
+	yieldSince   time.Time // zero while that checkpoint is still pending
 	endBegin     time.Time // when a checkpoint began early for the end of the input
-	drainBegin   time.Time // and for a node that stops
+	drainBegin   time.Time // when a checkpoint began early for a stopping node
 	mayScale     bool      // the parallelism of an operator is left to the cluster
 	fits         fit
 	balance      balance
-	waitsSince   time.Time // since when not every subtask runs; zero: all do
-	// progress has that of restores and uploads, by subtask.
+	waitsSince   time.Time // when a subtask stopped running; zero if all are running
+	// progress holds the progress of restores and uploads, by subtask.
 	progress map[uint64]progress
 }
 
 // New returns the driver for a new leadership. Every recorded subtask gets one session timeout to be reported.
 func New(cfg Config, now time.Time) *Driver {
-	// Before an agent is removed, the state that it alone has must count as lost.
+	// State that only an agent holds must be declared lost before the agent is removed.
 	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)
 	return &Driver{
 		cfg: cfg, since: now, reports: map[string]report{}, missing: map[string]time.Time{},
@@ -184,7 +180,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 		if look {
 			moved = d.findLost(now, j)
 		}
-		waits := j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING // else every subtask runs or has finished
+		waits := j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING // otherwise every subtask is running or has finished
 		if waits {
 			moved = append(moved, d.findBack(now, j)...)
 			if c := d.stalledRestore(now, j, t); c != nil && len(moved) == 0 {
@@ -220,7 +216,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 	return out
 }
 
-// forget drops the soft state of what has ended, where there is more of it than live jobs.
+// forget drops the soft state of ended jobs once there are more entries than live jobs.
 func (d *Driver) forget(view *coordinator.View, live int) {
 	if len(d.jobs) > live {
 		for id := range d.jobs {

@@ -13,10 +13,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// takeOverPause is how long a candidate waits that was refused.
+// takeOverPause is how long a candidate waits after a refused take-over.
 const takeOverPause = 500 * time.Millisecond
 
-// generations proposes what candidates wait for, and what follows from processes that are not there.
+// generations proposes the commands that advance candidates and that handle generations without processes.
 func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	if !view.Has(feature.TakeOver) {
 		return nil
@@ -40,8 +40,8 @@ func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*inte
 	return out
 }
 
-// candidate moves a candidate on. Once it has a stream for each subtask, the generation that works is cut; where that cannot
-// be, or takes too long, its newest checkpoint counts.
+// candidate advances a candidate's take-over. Once the candidate has a stream for each subtask, the active generation takes a final
+// checkpoint. If that is impossible or takes too long, the newest completed checkpoint is used.
 func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internalv1.Job) *internalv1.Command {
 	old, t := view.JobRecord(next.ReplacesJobId), d.presenceOf(now, next.JobId)
 	if old == nil || coordinator.Ended(old.Status) {
@@ -77,12 +77,12 @@ func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internal
 	switch {
 	case old.Stopping && !coordinator.IsCut(old.Pending):
 		return nil // it begins from the savepoint
-	case late, next.FromTakeOver, !coordinator.AnyRuns(old) && !coordinator.IsCut(old.Pending): // any other checkpoint that is pending has nobody left
+	case late, next.FromTakeOver, !coordinator.AnyRuns(old) && !coordinator.IsCut(old.Pending): // no subtask is left to complete any other pending checkpoint
 		return &internalv1.Command{Command: &internalv1.Command_TakeOver{TakeOver: &internalv1.TakeOver{
 			JobId: next.JobId, ReplacesJobId: old.JobId, CheckpointId: old.LatestCompleted, TimeMs: now.UnixMilli(),
 		}}}
 	case old.Pending != nil:
-		// The cut comes next, however closely periodic checkpoints follow each other.
+		// The take-over's checkpoint comes next, even if periodic checkpoints run back to back.
 		d.Yield(old.JobId, old.Pending.Id)
 		t.asked = time.Time{}
 		return nil
@@ -95,7 +95,8 @@ func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internal
 	}}}
 }
 
-// whole reports whether a candidate has all streams that it needs. One that rescales the job gets those of the job.
+// whole reports whether a candidate has all the streams that it needs. A candidate that rescales the job inherits the job's
+// streams.
 func (d *Driver) whole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	if next.Rescales {
 		return d.enoughAt(now, view, old, next)
@@ -109,8 +110,8 @@ func (d *Driver) mayBeWhole(now time.Time, view *coordinator.View, old, next *in
 	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), view, old, next)
 }
 
-// attended looks after the generation that works: whether it has a process, and whether it fails on trial while the one before
-// it stands by.
+// attended checks whether the active generation has a process, and whether it fails its trial while the previous generation stands
+// by.
 func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.Job) *internalv1.Command {
 	t := d.presenceOf(now, j.JobId)
 	gone := t.goneFor(now) >= d.cfg.Unattended
@@ -129,7 +130,7 @@ func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.J
 		return nil
 	}
 	reason, when := holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, "and had no checkpoint"
-	if !j.OnTrial { // its output so far stands, so the previous version needs its newest state
+	if !j.OnTrial { // its output is final, so the previous version needs its newest state
 		if before.Unfit {
 			return nil
 		}
@@ -146,7 +147,7 @@ func (d *Driver) attended(now time.Time, view *coordinator.View, j *internalv1.J
 	}}}
 }
 
-// begunAt returns when the last subtask of a job had begun, 0 if one has not.
+// begunAt returns when the last subtask of a job started, or 0 if some subtask has not started.
 func (d *Driver) begunAt(now time.Time, j *internalv1.Job) (last int64) {
 	all := j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -160,12 +161,12 @@ func (d *Driver) begunAt(now time.Time, j *internalv1.Job) (last int64) {
 	return last
 }
 
-// presence is what a leader has seen of the processes of a generation.
+// presence records when a leader has seen the processes of a generation.
 type presence struct {
 	since time.Time // when this leader looked first
 	seen  time.Time // when any had a stream
-	whole time.Time // since when a candidate has a stream for each subtask; zero: it has not
-	asked time.Time // when something was proposed for a candidate
+	whole time.Time // when the candidate got a stream for each subtask, or zero
+	asked time.Time // when a command was last proposed for the candidate
 }
 
 // goneFor returns how long no process was seen.
@@ -191,7 +192,7 @@ func (d *Driver) presenceOf(now time.Time, job string) *presence {
 	return p
 }
 
-// dropExpired proposes to let go of states that were kept for their time.
+// dropExpired proposes to drop the kept state of ended jobs whose retention time has passed.
 func (d *Driver) dropExpired(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	for _, j := range view.JobRecords() {
 		if j.StateKept && !view.KeepsUntilNextRun(j) && now.UnixMilli()-j.EndedMs >= d.cfg.KeepState.Milliseconds() {

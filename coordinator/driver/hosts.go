@@ -10,9 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// findLostHomes proposes to give up the processes of which nothing was heard for the
-// session timeout and that have state which is nowhere else, in the order of the
-// subtasks that it belongs to.
+// findLostHomes proposes to declare node processes lost if they have been silent for the session timeout and hold the only copy of
+// some state. The commands are in the order of the subtasks that own the state.
 func (d *Driver) findLostHomes(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	type process struct{ node, incarnation string }
 	through := map[process]uint64{}
@@ -49,7 +48,7 @@ func (d *Driver) silent(now time.Time, node string) bool {
 	return d.unheard(now, node) >= d.cfg.SessionTimeout
 }
 
-// unheard is for how long this leader has had no report of a node.
+// unheard returns how long this leader has had no report from a node.
 func (d *Driver) unheard(now time.Time, node string) time.Duration {
 	if r, known := d.reports[node]; known {
 		return now.Sub(r.at)
@@ -57,8 +56,9 @@ func (d *Driver) unheard(now time.Time, node string) time.Duration {
 	return now.Sub(d.since)
 }
 
-// waitForOthers returns the processes of which some streams have ended, while of others that is not known yet. Where attempts report their
-// records a loss waits a moment for all of them, since any may have had the one that ended the process.
+// waitForOthers returns the processes that have lost some streams while the fate of their other streams is unknown. If attempts
+// report their records, the driver waits briefly for all streams, because any of them may have held the record that killed the
+// process.
 func (d *Driver) waitForOthers(now time.Time, j *internalv1.Job) map[string]bool {
 	if !anyReports(j) {
 		return nil
@@ -138,7 +138,7 @@ func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool 
 	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
 }
 
-// isBack reports whether the slot that had a subtask has a stream again: so its process has not died.
+// isBack reports whether the slot that ran a subtask has a stream again, which shows that its process is alive.
 func (d *Driver) isBack(now time.Time, j *internalv1.Job, st *internalv1.Subtask) bool {
 	for node, r := range d.reports {
 		if d.fresh(now, node) && slices.ContainsFunc(r.byJob[j.JobId], func(s *internalv1.OperatorStream) bool {
@@ -150,8 +150,8 @@ func (d *Driver) isBack(now time.Time, j *internalv1.Job, st *internalv1.Subtask
 	return false
 }
 
-// findBack proposes to take back the loss of subtasks whose stream is there
-// after all: their host was out of touch, and their process went on.
+// findBack proposes to revoke the loss of subtasks whose stream turns out to exist: their host was unreachable, but their process
+// kept running.
 func (d *Driver) findBack(now time.Time, j *internalv1.Job) []*internalv1.Command {
 	var out []*internalv1.Command
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -171,11 +171,11 @@ func (d *Driver) reported(now time.Time, st *internalv1.Subtask) bool {
 	return d.streamOf(now, st) != nil
 }
 
-// lost returns why a running subtask counts as lost now, or nothing.
+// lost returns why a running subtask counts as lost, or "" if it does not.
 func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	st := ref.Subtask
 	r, fresh := d.reports[st.NodeId], d.fresh(now, st.NodeId)
-	// Which record it had in hand is certain when its host has seen its stream end.
+	// The attempt's current record is known for certain only once its host has seen the stream end.
 	if seen := fresh && r.bySession[st.SessionId] != nil; d.exited(st.ProcessId) && (!seen || !coordinator.ReportsRecords(st)) {
 		return "the operator process exited"
 	}
@@ -200,13 +200,13 @@ func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	return ""
 }
 
-// fresh reports whether a host has reported of late.
+// fresh reports whether a host has reported recently.
 func (d *Driver) fresh(now time.Time, node string) bool {
 	r, known := d.reports[node]
 	return known && now.Sub(r.at) <= d.cfg.NodeSilence
 }
 
-// inHand returns the record that the attempt of a subtask took last, nil if it does not say so.
+// inHand returns the record that a subtask's attempt took last, or nil if the attempt does not report its records.
 func (d *Driver) inHand(st *internalv1.Subtask) *internalv1.RecordInHand {
 	if x := d.reports[st.NodeId].inHand[st.SessionId]; x.GetFencingToken() == st.FencingToken {
 		return x

@@ -53,7 +53,7 @@ func (s *slots) nearFiles(view *coordinator.View, matches []match) {
 // subtasks by job and slot.
 type displacedSubtasks map[string]map[string]*internalv1.Subtask
 
-// of returns the subtask that a stream without one has left at another node, or nil.
+// of returns the subtask that a free stream's slot left behind on another node, or nil.
 func (d displacedSubtasks) of(view *coordinator.View, s *internalv1.OperatorStream, node string) *internalv1.Subtask {
 	if j := view.JobRecord(s.JobId); j != nil && d[s.JobId] == nil {
 		d[s.JobId] = map[string]*internalv1.Subtask{}
@@ -83,5 +83,5 @@ func nearestHost(view *coordinator.View, st *internalv1.Subtask, hosts []*intern
 	return nearest
 }
 
-// worthBytes is the size of local files for which a subtask changes its slot.
+// worthBytes is the minimum size of local files that justifies moving a subtask to another slot.
 const worthBytes = 8 << 20

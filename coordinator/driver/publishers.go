@@ -9,9 +9,8 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
-// assignPublishers proposes nodes for the sinks of all jobs that have none, also of jobs
-// that have ended: first the node that hosts the subtask, which has the files at hand, else
-// the one with the fewest sinks.
+// assignPublishers proposes a publishing node for each sink that has none, including the sinks of ended jobs. It prefers the
+// subtask's host, which has the files locally, and otherwise the node with the fewest sinks.
 func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	var nodes []*internalv1.Node
 	load, backlog := map[string]int{}, uint64(0)
@@ -43,14 +42,13 @@ func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []
 	return out
 }
 
-// hasPublisher reports whether the process that a sink was given to is there, as far as
-// anybody knows.
+// hasPublisher reports whether the node process that publishes a sink is believed to be alive.
 func (d *Driver) hasPublisher(now time.Time, view *coordinator.View, s *internalv1.Sink) bool {
 	n := view.NodeRecord(s.NodeId)
 	return n != nil && n.Incarnation == s.Incarnation && !d.silent(now, s.NodeId)
 }
 
-// publisherNodes lists the registered nodes that are heard of, by their ids.
+// publisherNodes lists the registered nodes that have reported recently, sorted by id.
 func (d *Driver) publisherNodes(now time.Time, view *coordinator.View) (out []*internalv1.Node) {
 	for _, n := range view.SortedNodes() {
 		if r, known := d.reports[n.NodeId]; known && now.Sub(r.at) <= d.cfg.NodeSilence && r.incarnation == n.Incarnation {
@@ -73,8 +71,8 @@ func publisherLoad(view *coordinator.View) map[string]int {
 	return load
 }
 
-// choosePublisher takes an agent only where it hosts the subtask, or where there is nobody else: others may not reach
-// Kafka, and go with the program that they are for.
+// choosePublisher returns the node that should publish a sink. It chooses an agent only if the agent hosts the subtask or no voter
+// is available, because other agents may not reach Kafka, and stop when their own program stops.
 func choosePublisher(nodes []*internalv1.Node, load map[string]int, host string) *internalv1.Node {
 	best := nodes[0]
 	for _, n := range nodes {
@@ -88,7 +86,7 @@ func choosePublisher(nodes []*internalv1.Node, load map[string]int, host string)
 	return best
 }
 
-// hostOf returns the node that has the subtask of a sink, "" if none has.
+// hostOf returns the node that hosts the subtask of a sink, or "" if there is none.
 func hostOf(j *internalv1.Job, s *internalv1.Sink) string {
 	if coordinator.IsTakenOver(s) {
 		return ""
@@ -101,8 +99,8 @@ func hostOf(j *internalv1.Job, s *internalv1.Sink) string {
 	return ""
 }
 
-// outputAsks reports whether a host asks for a checkpoint of a job before it is due: what a
-// subtask put out since the newest one takes half of its room.
+// outputAsks reports whether a host requests an early checkpoint, because a subtask's output since the last checkpoint fills half
+// of its buffer.
 func (d *Driver) outputAsks(now time.Time, j *internalv1.Job) bool {
 	if !d.some.full {
 		return false

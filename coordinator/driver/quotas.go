@@ -31,13 +31,13 @@ func Suspension(view *coordinator.View, jobID string, why *holdfastv1.Error, tim
 	return c
 }
 
-// share is what the jobs of one subject use of a resource.
+// share is the amount of a resource that the jobs of one subject use.
 type share struct {
 	*holdfastv1.Usage
 	// largest is the running job that uses most.
 	largest      *internalv1.Job
 	largestBytes uint64
-	// held is what suspended jobs use, and suspended how many of them have a noticeable part.
+	// held is the amount that suspended jobs use. suspended counts the suspended jobs that use a noticeable part of it.
 	held      uint64
 	suspended int
 }
@@ -56,7 +56,7 @@ func (d *Driver) enforceQuotas(now time.Time, view *coordinator.View) []*interna
 				continue
 			}
 			if slices.ContainsFunc(stopped, func(j *internalv1.Job) bool { return slices.Contains(coordinator.QuotaSubjects(j), s.Subject) }) {
-				continue // the next look knows whether that was enough
+				continue // the next check shows whether that was enough
 			}
 			if c := Suspension(view, s.largest.JobId, s.exceeded(), now.UnixMilli()); c != nil {
 				out, stopped = append(out, c), append(stopped, s.largest)

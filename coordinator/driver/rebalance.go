@@ -13,9 +13,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask that changes its process begins a new attempt, and so does one that changes its node if its attempt is bound to its stream.
-// The driver plans such moves for a periodic checkpoint. The subtasks stand still at its cut and end when it completes (drain.go). Then
-// their streams change nodes, and the subtasks are assigned as planned. So no attempt is lost and no record is processed again.
+// A subtask that changes its process begins a new attempt, and so does one that changes its node if its attempt is bound to its
+// stream. The driver plans such moves for a periodic checkpoint. The subtasks pause at its barrier and end when it completes
+// (drain.go). Then their streams change nodes, and the subtasks are assigned as planned. So no attempt is lost and no record is
+// processed again.
 
 const (
 	// watchEvery is how often the driver looks for new processes of a job.
@@ -28,23 +29,24 @@ const (
 
 // balance is what the driver remembers to balance one job.
 type balance struct {
-	// processes had streams when the driver last looked, which was at watched. The newest of them was first seen at joined.
+	// processes holds the processes that had streams at the last check, and watched is the time of that check. joined is when the
+	// newest process was first seen.
 	processes       map[string]bool
 	watched, joined time.Time
-	// unreachable are the processes of nodes at which a stream of the job did not arrive, by node id and incarnation.
+	// unreachable holds the node processes that a stream of the job failed to reach, by node id and incarnation.
 	unreachable map[string]bool
 	plan        *plan
-	// ended is when the last plan was over.
+	// ended is when the last plan ended.
 	ended time.Time
 }
 
 // plan says where subtasks continue after a checkpoint.
 type plan struct {
 	checkpoint uint64
-	// slots has the instance id of the slot for each subtask, and to has the node for each slot that moves.
+	// slots maps each subtask to the instance id of its new slot. to maps each moving slot to its new node.
 	slots map[uint64]string
 	to    map[string]*internalv1.Node
-	// busy says of these slots, and of those that lose their subtask, whether they will have one.
+	// busy records, for each slot that gains or loses a subtask, whether it will have a subtask afterwards.
 	busy map[string]bool
 	// asked counts how often each slot was asked to move.
 	asked map[string]int
@@ -52,7 +54,7 @@ type plan struct {
 	since time.Time
 }
 
-// place is a running subtask with the stream that is to have it.
+// place pairs a running subtask with the stream that is to run it.
 type place struct {
 	coordinator.SubtaskRef
 	stream standby
@@ -131,8 +133,8 @@ func (d *Driver) places(now time.Time, j *internalv1.Job) (out []place) {
 	return slices.DeleteFunc(out, func(x place) bool { return fixed[x.Vertex.Region] })
 }
 
-// shareAmongProcesses gives subtasks to free streams, until no process has two more than one that could take them. It evens out the
-// subtasks of each vertex first, because these have similar amounts of work.
+// shareAmongProcesses moves subtasks to free streams until no process has two more subtasks than another process that could run
+// them. It balances the subtasks of each vertex first, because they have similar amounts of work.
 func shareAmongProcesses(view *coordinator.View, j *internalv1.Job, places []place, standbys []standby) {
 	type share struct {
 		process string
@@ -186,7 +188,7 @@ func (b *balance) mayGo(view *coordinator.View, x place, to *internalv1.Node) bo
 		mayHost(view, x.SubtaskRef, standby{node: to.NodeId, incarnation: to.Incarnation})
 }
 
-// returnToAgents plans that streams go back to their agents.
+// returnToAgents plans the moves that return streams to their agents.
 func (d *Driver) returnToAgents(now time.Time, view *coordinator.View, b *balance, places []place, p *plan) {
 	allBack := sync.OnceValue(func() bool { return d.allBack(now, view, places[0].Job.JobId) })
 	for i, x := range places {
@@ -200,8 +202,8 @@ func (d *Driver) returnToAgents(now time.Time, view *coordinator.View, b *balanc
 	}
 }
 
-// spreadOverNodes plans that streams leave nodes that have too many. Once a region pauses for one of its streams, the others move
-// for any gain, so that fewer jobs have to pause.
+// spreadOverNodes plans moves away from nodes that have too many streams. Once a region pauses for one of its streams, its other
+// streams move for any gain, so that fewer jobs have to pause.
 func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balance, places []place, p *plan) {
 	if !slices.ContainsFunc(places, func(x place) bool {
 		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
@@ -253,7 +255,7 @@ func (d *Driver) planOf(job string) *plan {
 	return nil
 }
 
-// plannedMoves asks the streams of a node to move whose subtasks have ended for that.
+// plannedMoves returns move requests for the streams of a node whose subtasks have ended in order to move.
 func (d *Driver) plannedMoves(now time.Time, view *coordinator.View, node string) (out []*internalv1.StreamMove) {
 	for _, s := range d.reports[node].streams {
 		p := d.planOf(s.JobId)

@@ -13,11 +13,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A job is rescaled by the processes that it has: they join it again, each with the slots that it was given, or with as many as
-// the job has subtasks by then.
+// A job is rescaled with its existing processes. Each process rejoins the job with its configured number of slots or, if it has
+// none, with one slot for each subtask of the rescaled job.
 
-// enoughAt reports whether a job will have a slot for each subtask at another parallelism, once its processes have joined that. One
-// without any process waits for them at the new one as it does at the old.
+// enoughAt reports whether a job will have a slot for each subtask at a new parallelism, once its processes have rejoined. A job
+// without processes passes, since it waits for them at either parallelism.
 func (d *Driver) enoughAt(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	return len(d.missingAt(now, view, old, next)) == 0
 }
@@ -35,7 +35,7 @@ func (d *Driver) missingAt(now time.Time, view *coordinator.View, old, next *int
 	return missing
 }
 
-// offers returns the slots that processes will have, each as a stream of theirs.
+// offers returns the slots that the processes will offer after a rescale, each represented by a stream of its process.
 func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby) {
 	byProcess := map[string][]standby{}
 	for node, r := range d.reports {
@@ -57,8 +57,8 @@ func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby
 	return out
 }
 
-// slotsOf returns how many slots a process will have when the job needs so many. Older clients do not say whether they have a number of
-// their own: those that offer fewer than the job has subtasks do.
+// slotsOf returns how many slots a process will offer when the job has need subtasks. Older clients do not report whether their
+// slot count is fixed; it is taken as fixed if they offer fewer slots than the job has subtasks.
 func slotsOf(streams []standby, had, need int) int {
 	switch n := streams[0].TaskSlots; {
 	case n == nil && len(streams) < had:
@@ -81,10 +81,11 @@ func (d *Driver) ShortOf(now time.Time, view *coordinator.View, jobID string, ov
 	return len(d.missingAt(now, view, old, next)), coordinator.CountSubtasks(next)
 }
 
-// Operators whose program leaves their parallelism to the cluster have as many subtasks as the processes of the job have slots. It
-// follows them once their number has been another one for a while, so that a rolling deployment is one rescale at most.
+// If a program leaves the parallelism of an operator to the cluster, the operator gets one subtask for each slot of the job's
+// processes. The parallelism changes only after the number of slots has differed for a while, so that a rolling deployment causes
+// at most one rescale.
 
-// fit is a parallelism that the slots of a job would allow, since when.
+// fit records a parallelism that the slots of a job allow, and since when they have allowed it.
 type fit struct {
 	parallelism uint32
 	since       time.Time
@@ -122,7 +123,7 @@ func (d *Driver) autoscale(now time.Time, view *coordinator.View, j *internalv1.
 	}}}
 }
 
-// isAuto reports whether the parallelism of an operator is that of the slots. A person may have given it another one.
+// isAuto reports whether an operator's parallelism follows the number of slots. It does not if the user has overridden it.
 func isAuto(j *internalv1.Job, o *holdfastv1.Operator) bool {
 	if !o.AutoParallelism {
 		return false
@@ -131,7 +132,7 @@ func isAuto(j *internalv1.Job, o *holdfastv1.Operator) bool {
 	return x == nil || x.Auto
 }
 
-// autoParallelism is that of the operators that follow the slots, 0 if a job has none.
+// autoParallelism returns the parallelism of the operators that follow the number of slots, or 0 if the job has none.
 func autoParallelism(j *internalv1.Job) uint32 {
 	for _, o := range j.Spec.Operators {
 		if isAuto(j, o) {
@@ -141,7 +142,8 @@ func autoParallelism(j *internalv1.Job) uint32 {
 	return 0
 }
 
-// autoOverrides are those of a job whose operators that follow the slots have another parallelism, as far as each can.
+// autoOverrides returns the overrides that give a new parallelism to the operators that follow the number of slots, within each
+// operator's maximum.
 func autoOverrides(j *internalv1.Job, parallelism uint32) (out []*holdfastv1.ParallelismOverride) {
 	most := map[string]uint32{} // by group
 	groups := coordinator.ScaleGroups(j.Spec.Operators)
@@ -162,8 +164,8 @@ func autoOverrides(j *internalv1.Job, parallelism uint32) (out []*holdfastv1.Par
 	return out
 }
 
-// fitting returns the highest parallelism that the slots of a job's processes and its quotas allow; 0: it has no process. One without a number of
-// its own has one for each chain, so that the parallelism is the number of processes.
+// fitting returns the highest parallelism that a job's slots and quotas allow, or 0 if the job has no process. A process without a
+// fixed slot count offers one slot for each chain, so the parallelism equals the number of processes.
 func (d *Driver) fitting(now time.Time, view *coordinator.View, j *internalv1.Job) uint32 {
 	fixed, processes := 0, map[string]int{}
 	for _, r := range d.reports {

@@ -11,10 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// standbys returns the streams of a job that hold no subtask, on hosts that are
-// heard of, by node and session. A slot has one subtask at most, so other
-// streams of an instance that runs one are no standbys: they are what a dead
-// host reported last, or what has not resumed yet.
+// standbys returns a job's free streams on hosts that have reported recently, sorted by node and session. A slot runs at most one
+// subtask, so the other streams of a busy slot are left out: they come from a dead host's last report, or have not resumed yet.
 func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) []standby {
 	var out []standby
 	running := map[string]bool{}
@@ -44,7 +42,7 @@ func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) [
 type standby struct {
 	node, incarnation string
 	*internalv1.OperatorStream
-	// outdated: a newer release of an attached program stands by, too.
+	// outdated is set if a newer release of the same attached program also has free streams.
 	outdated bool
 }
 
@@ -62,7 +60,7 @@ func compareStrings(a1, b1, a2, b2 string) int {
 	return 0
 }
 
-// slots are streams that wait for a subtask, and how many subtasks each process has been given.
+// slots holds the free streams, and counts the subtasks that each process has been given.
 type slots struct {
 	free []standby
 	load map[string]int
@@ -74,8 +72,8 @@ func newSlots(free []standby) *slots { return &slots{free: free, load: map[strin
 
 func (s *slots) copy() *slots { return &slots{slices.Clone(s.free), maps.Clone(s.load), s.planned} }
 
-// before reports whether x is the better choice: the newer release, then who has the code of fewer operators, for others need those that have more, then
-// whose process was given fewer subtasks.
+// before reports whether x is a better choice than y. It prefers the newer release, then the program with fewer operators, since
+// other subtasks may need the program with more, and then the process with fewer subtasks.
 func (s *slots) before(x, y standby) bool {
 	if x.outdated != y.outdated {
 		return y.outdated
@@ -86,7 +84,8 @@ func (s *slots) before(x, y standby) bool {
 	return s.load[x.ProcessId] < s.load[y.ProcessId]
 }
 
-// pick matches subtasks with streams: first the slot that had it or is planned for it, then the best one. missing are those that find none.
+// pick matches subtasks with streams. A subtask gets its previous or planned slot if possible, and otherwise the best free one.
+// missing lists the subtasks that got none.
 func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out []*internalv1.AssignTarget, missing []coordinator.SubtaskRef) {
 	var matches []match
 	for _, w := range want {
@@ -125,13 +124,13 @@ func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out
 	return out, missing
 }
 
-// runs reports whether a stream can have a subtask: its program has the code, and its client knows how where records come from other
-// subtasks or go to them, and where time goes through the job.
+// runs reports whether a stream can run a subtask. Its program must have the code, and its client must support exchanges and event
+// time if the subtask uses them.
 func runs(s standby, w coordinator.SubtaskRef) bool {
 	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) && (w.Vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !coordinator.EventTime(w.Job.Spec))
 }
 
-// mayHost reports whether the state of a subtask can be where a stream is.
+// mayHost reports whether the node of a stream can host the state of a subtask.
 func mayHost(view *coordinator.View, w coordinator.SubtaskRef, s standby) bool {
 	if !coordinator.OnHost(w.Job) {
 		return true
@@ -141,12 +140,12 @@ func mayHost(view *coordinator.View, w coordinator.SubtaskRef, s standby) bool {
 		(!coordinator.HasHome(w.Job) || coordinator.IsHome(w.Subtask, s.node, s.incarnation))
 }
 
-// Programs that attach to a job have no generations: another release of one just has its streams beside those of the old one, which
-// go sooner or later. When the first of them goes, its region begins again, and then all subtasks move to the new release, so that
-// the others cost nothing.
+// Programs that attach to a job have no generations. The streams of a new release simply exist next to those of the old release
+// until the old processes stop. When the first old process stops, its region restarts and all subtasks move to the new release, so
+// stopping the other processes causes no restart.
 
-// noteReleases takes what a host reports of attached programs. What was there before this leader has no order: that is what hosts
-// report first.
+// noteReleases records the releases of attached programs in a host's report. Releases in a host's first report predate this leader,
+// so their order is unknown.
 func (d *Driver) noteReleases(now time.Time, streams []*internalv1.OperatorStream, first bool) {
 	if first && now.Sub(d.since) < d.cfg.SessionTimeout {
 		now = d.since
@@ -169,11 +168,11 @@ func (d *Driver) noteReleases(now time.Time, streams []*internalv1.OperatorStrea
 			there[s.Release] = true
 		}
 	}
-	// One that comes back later is a new one again: somebody has gone back to it.
+	// A release that returns later counts as new, because the user has rolled back to it.
 	maps.DeleteFunc(d.releases, func(release string, _ time.Time) bool { return !there[release] })
 }
 
-// markOutdated finds the streams of attached programs beside which a newer release stands by.
+// markOutdated marks the streams of attached programs for which a newer release also has free streams.
 func (d *Driver) markOutdated(free []standby) {
 	if len(d.releases) < 2 {
 		return

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// movesEvery is the least time between two looks at the streams of a node, and maxMoves how many are asked to go at a
-	// time, so that their new hosts are not asked for all states at once.
+	// movesEvery is the minimum time between two checks of a node's streams. maxMoves limits how many streams are asked to move at
+	// once, so that their new hosts do not load all states at the same time.
 	movesEvery = 500 * time.Millisecond
 	maxMoves   = 16
-	// moveTime is how long a stream that was asked counts as gone; clients try the other node for five seconds. One that is not where
-	// it should go later could not reach that node, and is left alone for stayTime, or until the nodes change.
+	// moveTime is how long a stream counts as moved after it was asked to move; clients try the new node for five seconds. A stream
+	// that has not arrived by then could not reach the node. It is not asked again for stayTime, or until the set of nodes changes.
 	moveTime = 7 * time.Second
 	stayTime = 10 * time.Minute
 )
 
-// asked is a stream, by its slot, that was asked to go to another node.
+// asked records a request that the stream of a slot move to another node.
 type asked struct {
 	at time.Time
 	to string
@@ -34,7 +34,7 @@ type spread struct {
 	looked map[string]time.Time // by node
 	// excess is how many more streams with a subtask each node had than the emptiest one, if that was too many.
 	excess map[string]int
-	// hosts are the processes that streams may go to, unchanged since then.
+	// hosts identifies the node processes that streams may move to, and since is when that set last changed.
 	hosts string
 	since time.Time
 }
@@ -86,8 +86,8 @@ func hasNode(nodes []*internalv1.Node, id string) bool {
 	return slices.ContainsFunc(nodes, func(n *internalv1.Node) bool { return n.NodeId == id })
 }
 
-// settledHosts lists the nodes that streams may go to; none while they have changed lately. The streams of agents stay: who
-// connects to one wants its state there.
+// settledHosts lists the nodes that streams may move to, or nothing if the set of nodes changed recently. Streams on agents never
+// move, because a program connects to an agent to keep its state there.
 func (d *Driver) settledHosts(now time.Time, view *coordinator.View) []*internalv1.Node {
 	hosts := slices.DeleteFunc(d.publisherNodes(now, view), func(n *internalv1.Node) bool {
 		return n.Agent || d.reports[n.NodeId].draining || n.ClientAddress == ""
@@ -106,8 +106,7 @@ func (d *Driver) settledHosts(now time.Time, view *coordinator.View) []*internal
 	return hosts
 }
 
-// loads counts the streams of each node that run a subtask, and those that do not, as if those that were just asked to
-// go, or are planned to, had gone.
+// loads counts the busy and the free streams of each node, as if all requested and planned moves had happened.
 func (d *Driver) loads(now time.Time, view *coordinator.View, hosts []*internalv1.Node) (running, standby map[string]int) {
 	for id, a := range d.spread.asked {
 		if now.Sub(a.at) > stayTime {
@@ -144,8 +143,8 @@ func leastLoaded(hosts []*internalv1.Node, load map[string]int) *internalv1.Node
 	return slices.MinFunc(hosts, func(a, b *internalv1.Node) int { return load[a.NodeId] - load[b.NodeId] })
 }
 
-// slack returns how many more streams a node may have than another one: a quarter of what each has on average. Jobs come and
-// go, and each move costs something.
+// slack returns how many more streams a node may have than another: a quarter of the average per node. Exact balance is not
+// worthwhile, because jobs come and go and each move has a cost.
 func slack(load map[string]int, hosts int) int {
 	all := 0
 	for _, n := range load {

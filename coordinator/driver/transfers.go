@@ -14,7 +14,7 @@ import (
 // Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of
 // docs/model). Hosts report their progress with their streams, so a new leader learns it too.
 
-// progress is what a leader has seen of the restore or the upload of a subtask.
+// progress is the progress that a leader has seen in a subtask's restore or upload.
 type progress struct {
 	token, checkpoint uint64 // checkpoint is 0 for a restore
 	steps             uint64

@@ -62,7 +62,7 @@ const (
 	CancelByName      Feature = 8 // a cancellation by name follows a take-over
 	ReorderedInputs   Feature = 8 // records in flight follow an input whose position in the operator has changed
 	IncrementalFiles  Feature = 8 // checkpoints are incremental by default
-	Connectors        Feature = 9 // sources and sinks other than Kafka, and grants of places
+	Connectors        Feature = 9 // sources and sinks other than Kafka, and permissions for their locations
 	Packs             Feature = 9 // waiting output is packed, and limited by its size
 
 	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers

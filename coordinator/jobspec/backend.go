@@ -8,8 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// backends maps every name that a user may write for a backend of this version to
-// the one that it has. Names that are not in it are those of factories that nodes
+// backends maps each accepted name of a built-in backend to its canonical name. Other names refer to custom backends that the nodes
 // were built with.
 var backends = map[string]string{
 	"": coordinator.MemoryBackend, coordinator.MemoryBackend: coordinator.MemoryBackend, "jobmanager": coordinator.MemoryBackend,
@@ -18,7 +17,7 @@ var backends = map[string]string{
 
 var backendRE = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]{0,127}$`)
 
-// Bounds of what a job may ask of the memory backend, and tell a factory of a user's own.
+// Limits on the size that a job may request from the memory backend, and on the options of a custom backend.
 const (
 	defaultMemoryMaxSize = 5 << 20
 	maxMemoryMaxSize     = 64 << 30
@@ -39,7 +38,7 @@ func normalizeBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		return invalid("state_backend.name", fmt.Sprintf("the state backend name %s must have 1 to 128 of the characters A-Z a-z 0-9 . _ -, and start with a letter", coordinator.Quote(b.Name)))
 	}
 	if b.Name != coordinator.MemoryBackend {
-		b.MemoryMaxSize = 0 // of memory only: nothing to differ in
+		b.MemoryMaxSize = 0 // only the memory backend uses it, so it must not make specifications differ
 		return checkOptions(b)
 	}
 	b.Options = nil

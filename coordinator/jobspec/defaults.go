@@ -52,8 +52,8 @@ func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bo
 	}
 }
 
-// KeyGroupsBeside returns the key groups of an operator that is added to others. It gets the default that they got, because the operators of
-// a chain share their key groups.
+// KeyGroupsBeside returns the number of key groups for an operator that is added to existing ones. It gets the same default as they
+// did, because the operators of a chain share their key groups.
 func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	has := func(groups uint32) bool {
 		return slices.ContainsFunc(others, func(o *holdfastv1.Operator) bool { return o.GetMaxParallelism() == groups })

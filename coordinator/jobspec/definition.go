@@ -40,7 +40,7 @@ func normalizeDefinitions(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// dropWithdrawals removes what tells a job to withdraw provisional results, and to let records wait for timers.
+// dropWithdrawals removes the settings that make a job withdraw provisional results and hold records back for timers.
 func dropWithdrawals(s *holdfastv1.JobSpec) {
 	for _, o := range s.Operators {
 		if d := o.GetDefinition(); d != nil {
@@ -52,7 +52,7 @@ func dropWithdrawals(s *holdfastv1.JobSpec) {
 	}
 }
 
-// dropDefinitions removes what came with the definitions of windows and joins.
+// dropDefinitions removes the fields that were introduced with feature.WindowDefinitions.
 func dropDefinitions(s *holdfastv1.JobSpec) {
 	s.MaxIdleLagMs = 0
 	for _, o := range s.Operators {
@@ -199,7 +199,7 @@ func AddedAggregates(before, now *holdfastv1.JobSpec) (warnings []string) {
 	return warnings
 }
 
-// describeWindows says for people which windows there are.
+// describeWindows describes a window definition for messages.
 func describeWindows(w *holdfastv1.WindowDefinition) string {
 	ms := func(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
 	var words []string

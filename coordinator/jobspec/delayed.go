@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// longInterval is the checkpoint interval from which a sink that waits may be mistaken for one that does not work.
+// longInterval is the checkpoint interval from which an exactly-once sink may seem broken, because its output appears so late.
 const longInterval = 30 * time.Second
 
 // DelayedOutput returns a note for each exactly-once sink of a job whose checkpoints are far apart.

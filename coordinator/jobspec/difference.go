@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// Bounds of what is said of a difference.
+// Limits on how many differences are shown, and on the length of each value.
 const maxDifferences, maxShownValue = 8, 64
 
 // Difference names the properties in which a submitted specification differs
@@ -41,7 +41,7 @@ func Difference(running, submitted *holdfastv1.JobSpec) string {
 	return strings.Join(d.found, "; ")
 }
 
-// differences collects what differs.
+// differences collects the differences between two specifications.
 type differences struct {
 	found []string
 	more  int

@@ -65,7 +65,7 @@ func Directory(raw string) (string, *holdfastv1.Error) {
 	const example = "it is written like file:///path, s3://bucket/path or hdfs://host:port/path"
 	scheme, rest, ok := strings.Cut(raw, ":")
 	if scheme = strings.ToLower(scheme); scheme == "s3a" || scheme == "s3p" {
-		scheme = "s3" // so Flink's plugins call it
+		scheme = "s3" // the names that Flink's plugins use for S3
 	}
 	switch {
 	case len(raw) > maxDirectory:

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// since has the cluster version that a field of a specification, or a value of an enum in it, came with, by its
-// full name in the protos. All others came with version 1.
+// since maps the full proto name of a specification field or enum value to the feature that introduced it. Everything else has
+// existed since cluster version 1.
 var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.OperatorInput.key_type":            feature.DeclaredKeyTypes,
 	"holdfast.v1.StateDescriptor.migrates":          feature.StateMigration,
@@ -32,11 +32,11 @@ var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.JobSpec.strict_time":               feature.DataTime,
 }
 
-// discardUnknown is the cluster version from which on a job has no field that the node did not know which took its
-// submission: nodes that know it could not have judged it.
+// discardUnknown is the cluster version from which the receiving node discards the fields of a submission that it does not know. It
+// cannot validate them, and newer nodes would otherwise act on them.
 const discardUnknown = 2
 
-// checkSince refuses what needs a higher cluster version than there is: nodes of an older build would not know it.
+// checkSince refuses settings that need a higher cluster version, because nodes of an older build would not understand them.
 func checkSince(s *holdfastv1.JobSpec, version uint32) (refused *holdfastv1.Error) {
 	check := func(name protoreflect.FullName) {
 		if v := since[name].Version(); v > version && refused == nil {

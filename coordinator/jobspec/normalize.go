@@ -1,7 +1,6 @@
-// Package jobspec says what a job may ask for. The node that takes a submission normalizes its specification by the
-// cluster version, and the log has the result: the replicated machine, which may not import this package, decides
-// nothing of it. So a release may change what is here as it likes, as long as it gives an older cluster version
-// what builds of that version understand.
+// Package jobspec validates and normalizes job specifications. The node that receives a submission normalizes it for the current
+// cluster version, and the log stores the result. The replicated machine must not import this package. A release may therefore
+// change these rules freely, provided that its output for an older cluster version is understood by builds of that version.
 package jobspec
 
 import (
@@ -19,22 +18,22 @@ import (
 // Bounds and defaults of a job specification.
 const (
 	defaultMaxParallelism = 128
-	// longestMs stands for "never": every longer time means it.
+	// longestMs stands for "never". Longer durations are reduced to it.
 	longestMs        = 10 * 365 * 24 * 3_600_000
 	defaultTimeoutMs = 600_000
 	minIntervalMs    = 10
 )
 
-// Normalize checks a specification and fills its defaults, so that two programs that mean the same job have equal
-// specifications. version is that of the cluster: what came with a later one is refused. The argument is not
-// changed. The error is INVALID_JOB_SPEC and names the field.
+// Normalize validates a specification and fills in its defaults, so that two programs that mean the same job have equal
+// specifications. version is the cluster version; settings that need a later one are refused. The argument is not changed. The
+// error is INVALID_JOB_SPEC and names the field.
 func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	if in == nil {
 		return nil, invalid("spec", "the request has no job specification")
 	}
 	s := proto.CloneOf(in)
 	if !feature.DeclaredKeyTypes.EnabledAt(version) {
-		// Clients cannot know whether the cluster knows them, and can do without.
+		// Clients cannot know whether the cluster supports key types, and work without them.
 		dropKeyTypes(s)
 	}
 	if !feature.ManagedTopics.EnabledAt(version) {
@@ -47,15 +46,15 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	if !feature.WatermarkLinks.EnabledAt(version) {
 		for _, o := range s.Operators {
 			if o.GetWatermarks() != nil {
-				o.Watermarks.FollowsSink = "" // the same: time is made of the timestamps then
+				o.Watermarks.FollowsSink = "" // likewise optional: the timestamps of the records then drive event time
 			}
 		}
 	}
 	if !feature.Withdrawals.EnabledAt(version) {
-		dropWithdrawals(s) // the same: results are revised, but not withdrawn, and the end of the input closes all windows
+		dropWithdrawals(s) // likewise optional: results are revised but not withdrawn, and the end of the input closes all windows
 	}
 	if !feature.WindowDefinitions.EnabledAt(version) {
-		dropDefinitions(s) // the same: windows and joins work as in earlier releases
+		dropDefinitions(s) // likewise optional: windows and joins work as in earlier releases
 	}
 	if e := checkSince(s, version); e != nil {
 		return nil, e
@@ -93,8 +92,8 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	return s, nil
 }
 
-// needsCheckpoints refuses a job without them if something waits for them for ever: the
-// guarantee of a sink, and operator state, which leaves its process in no other way.
+// needsCheckpoints refuses a job without checkpoints if it depends on them: for the guarantee of a sink, or for operator state,
+// which is saved only in checkpoints.
 func needsCheckpoints(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	if s.Checkpoint.IntervalMs > 0 {
 		return nil
@@ -123,7 +122,7 @@ func normalizeCheckpoint(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	}
 	c := s.Checkpoint
 	if c.IntervalMs == 0 {
-		// What is disabled has no other settings to differ in.
+		// Clear the other settings, so that they cannot make two specifications differ.
 		s.Checkpoint = &holdfastv1.CheckpointConfig{}
 		return nil
 	}

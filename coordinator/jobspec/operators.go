@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// minDiscoveryMs is the shortest interval at which splits are looked for.
+// minDiscoveryMs is the shortest allowed interval for discovering splits.
 const minDiscoveryMs = 10
 
 func normalizeOperators(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
@@ -87,7 +87,7 @@ func normalizeOperator(o *holdfastv1.Operator, seen map[string]*holdfastv1.Opera
 	return normalizeOperatorStates(o, field)
 }
 
-// normalizeSource checks what a source says of the splits that come later.
+// normalizeSource validates a source's settings for discovering new splits.
 func normalizeSource(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	s := o.Source
 	switch {
@@ -102,7 +102,7 @@ func normalizeSource(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	return nil
 }
 
-// normalizeInputs checks where the records of an operator come from.
+// normalizeInputs validates the inputs of an operator.
 func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[string]*holdfastv1.Operator, version uint32) *holdfastv1.Error {
 	field := fmt.Sprintf("operators[%q].inputs", o.Uid)
 	keyType := ""
@@ -122,13 +122,13 @@ func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[strin
 			keyType = in.KeyType
 		}
 		if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && from.Parallelism != o.Parallelism && feature.Exchange.EnabledAt(version) {
-			in.Partitioning = holdfastv1.Partitioning_PARTITIONING_REBALANCE // as in Flink, where the program says nothing
+			in.Partitioning = holdfastv1.Partitioning_PARTITIONING_REBALANCE // Flink's default
 		}
 	}
 	return nil
 }
 
-// checkChains refuses what needs records to move between subtasks and cannot have it.
+// checkChains refuses a job that needs an exchange between subtasks where none is possible.
 func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32) *holdfastv1.Error {
 	byUID := map[string]*holdfastv1.Operator{}
 	for _, o := range s.Operators {

@@ -10,10 +10,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// An operator elsewhere has its function in another program than the job. That may be in another language, so the
-// specification says what crosses the edges between them, and both are held to it.
+// An operator that runs elsewhere has its function in another program, possibly in another language. The specification therefore
+// declares the types on the edges between the programs, and both programs must match them.
 
-// checkElsewhere refuses an operator of another program that could not be understood there.
+// checkElsewhere refuses an operator that runs in another program if that program could not understand its records.
 func checkElsewhere(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	if o.Elsewhere == nil {
 		return nil
@@ -59,7 +59,7 @@ func Attach(s *holdfastv1.JobSpec, wanted []*holdfastv1.AttachedOperator) (found
 	return found, "", nil
 }
 
-// unlike returns how what a program has for an operator differs from what the job says of it, "" for not at all.
+// unlike describes how an attaching program's operator differs from the job's declaration of it, or returns "".
 func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 	types, given := o.Elsewhere, w.GetTypes()
 	switch key := KeyType(o); {

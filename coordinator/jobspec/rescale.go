@@ -15,7 +15,7 @@ type Running struct {
 	Overrides []*holdfastv1.ParallelismOverride
 	// Own are the operators whose parallelism the program sets by itself.
 	Own []string
-	// Splits counts those of each source.
+	// Splits holds the number of splits of each source.
 	Splits map[string]uint32
 }
 
@@ -50,11 +50,11 @@ func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.Paralleli
 	return out, nil
 }
 
-// wanted returns the operators that a rescale is about.
+// wanted returns the operators that a rescale applies to.
 func (j Running) wanted(declared *holdfastv1.JobSpec, uid string) (map[string]bool, *holdfastv1.Error) {
 	groups, wanted := coordinator.ScaleGroups(declared.Operators), map[string]bool{}
 	var uids []string
-	common := uint32(0) // older clients do not say which operators have a parallelism of their own: those with another one do
+	common := uint32(0) // older clients do not mark operators that set their own parallelism; assume that those which differ do
 	for _, o := range declared.Operators {
 		uids = append(uids, o.Uid)
 		own := slices.Contains(j.Own, o.Uid)

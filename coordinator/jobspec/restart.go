@@ -7,9 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Flink's defaults (restart-strategy.*), in milliseconds. Without a strategy a
-// job without checkpoints restarts without bound: Flink's own default there
-// would end the job at its first failure.
+// Flink's defaults (restart-strategy.*), in milliseconds. A job with neither a strategy nor checkpoints restarts without limit,
+// whereas Flink would end it at its first failure.
 const (
 	defaultFixedDelayMs      = 1_000
 	defaultInitialBackoffMs  = 1_000
@@ -77,7 +76,7 @@ func exponential(e *holdfastv1.ExponentialDelay) *holdfastv1.RestartStrategy {
 	return &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_ExponentialDelay{ExponentialDelay: e}}
 }
 
-// checkStrategy is written so that no comparison with NaN lets it pass.
+// checkStrategy validates an exponential-delay strategy. Its comparisons are written so that NaN fails them.
 func checkStrategy(x *holdfastv1.ExponentialDelay) *holdfastv1.Error {
 	if x == nil || x.BackoffMultiplier >= 1 && x.BackoffMultiplier <= maxMultiplier &&
 		x.JitterFactor >= 0 && x.JitterFactor <= 1 && x.MaxBackoffMs >= x.InitialBackoffMs {

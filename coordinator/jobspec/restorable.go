@@ -9,10 +9,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CheckRestorable compares the descriptor of a state in a snapshot with the one that a job declares for it. The kind
-// must be the same, and each version of the type that values may have must be one that the job reads: as it is, wider
-// ([Widens]), or by a migration. A TTL may come, go and change. The error is STATE_INCOMPATIBLE and names the state,
-// what differs and what to do.
+// CheckRestorable compares the descriptor of a state in a snapshot with the job's descriptor of that state. The kind must be the
+// same. The job must be able to read every version of the type that stored values may have: directly, by widening ([Widens]), or by
+// a migration. A TTL may be added, removed or changed. The error is STATE_INCOMPATIBLE and names the state, what differs and what
+// to do.
 func CheckRestorable(operatorUID string, snapshot, job *holdfastv1.StateDescriptor) *holdfastv1.Error {
 	kind := func(d *holdfastv1.StateDescriptor) string {
 		return strings.TrimPrefix(d.GetKind().String(), "STATE_KIND_")
@@ -40,7 +40,7 @@ func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.
 	return incompatibleState("operator state", operatorUID, job.GetName(), what)
 }
 
-// rewrite is the way on where no declaration helps.
+// rewrite is the advice for changes that no migration can handle.
 const rewrite = "declare it as it was, or write a savepoint that converts it (docs/state.md)"
 
 // Typed has the type fields that the descriptors of all kinds of state share.
@@ -67,7 +67,7 @@ func TypeOf(d Typed, version uint32) string {
 	return ""
 }
 
-// compareTypes tells what keeps a job from reading the values of a snapshot and what to do, "" for nothing.
+// compareTypes explains why a job cannot read the values in a snapshot, and what to do. It returns "" if the job can.
 func compareTypes(snapshot, job Typed) string {
 	if was, now := snapshot.GetMapKeyType(), job.GetMapKeyType(); was != now {
 		return fmt.Sprintf("keys of the type %s, but the job declares %s; %s", coordinator.Quote(was), coordinator.Quote(now), rewrite)
@@ -90,7 +90,7 @@ func compareVersion(snapshot, job Typed, version uint32) string {
 	was, now := TypeOf(snapshot, version), TypeOf(job, version)
 	migrates := len(job.GetMigrates()) > 0
 	if !migrates && len(snapshot.GetMigrates()) == 0 {
-		now = job.GetType() // a version without a migration is a number for people
+		now = job.GetType() // without a migration, the version number is only a label
 	}
 	declares := fmt.Sprintf("the type %s, but the job declares ", coordinator.Quote(was))
 	switch {
@@ -129,7 +129,7 @@ func CheckOperatorStateKind(old, now *holdfastv1.Operator) *holdfastv1.Error {
 	return nil
 }
 
-// incompatibleState is nil where nothing differs.
+// incompatibleState returns the STATE_INCOMPATIBLE error for a difference, or nil if there is none.
 func incompatibleState(kind, operatorUID, name, what string) *holdfastv1.Error {
 	if what == "" {
 		return nil

@@ -16,7 +16,7 @@ var topicRE = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
 // maxTopics bounds the topics of a sink.
 const maxTopics = 256
 
-// normalizeSink checks where records go: a sink is the end of a chain.
+// normalizeSink validates a sink, which must be the end of its chain.
 func normalizeSink(o *holdfastv1.Operator, field string, seen map[string]*holdfastv1.Operator) *holdfastv1.Error {
 	for _, in := range o.Inputs {
 		if seen[in.OperatorUid].GetSink() != nil {
@@ -44,7 +44,7 @@ func normalizeSink(o *holdfastv1.Operator, field string, seen map[string]*holdfa
 	return invalid(field+".sink", fmt.Sprintf("sink %q: unknown delivery guarantee %d; known are NONE, AT_LEAST_ONCE and EXACTLY_ONCE", o.Uid, k.DeliveryGuarantee))
 }
 
-// Bounds of what a host gets for its producer.
+// Limits on the producer properties that a host receives.
 const (
 	maxProperties    = 64
 	maxPropertyBytes = 16 << 10
@@ -55,8 +55,8 @@ func CheckPublished(k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	return checkPublished(&holdfastv1.Operator{Sink: k}, "topics")
 }
 
-// checkPublished checks a sink whose output the hosts publish. Which properties their
-// producer understands the node knows that takes the submission.
+// checkPublished validates a sink whose output the hosts publish. The node that receives the submission separately checks that its
+// producer understands the properties.
 func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	k, bytes := o.Sink, 0
 	for name, value := range k.Properties {
@@ -78,8 +78,7 @@ func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	return nil
 }
 
-// needsMode refuses a sink of the guarantee EXACTLY_ONCE where the job says of its
-// checkpoints that they may count a record twice: one of the two is not meant.
+// needsMode refuses an EXACTLY_ONCE sink in a job with at-least-once checkpoints, because the two settings contradict each other.
 func needsMode(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	if s.Checkpoint.Mode != holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE {
 		return nil

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// typeRE is knownTypes as an expression.
+// typeRE is a regular expression that matches knownTypes.
 var typeRE = regexp.MustCompile(`^(bytes|string|int64|float64|bool|json|proto:[A-Za-z_][A-Za-z0-9_.]*)$`)
 
 const knownTypes = "known are bytes, string, int64, float64, bool, json, proto:<full name>"
@@ -20,7 +20,7 @@ const knownTypes = "known are bytes, string, int64, float64, bool, json, proto:<
 func normalizeStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	names := map[string]bool{}
 	for _, d := range o.States {
-		// Names of timers begin with $, so that they are no program's.
+		// Names of timer states begin with $, so that they cannot clash with a program's state names.
 		name, timers := d.Name, d.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS
 		begins := strings.HasPrefix(name, "$")
 		if timers {
@@ -72,8 +72,8 @@ func NormalizeChange(c *holdfastv1.OperatorChange) *holdfastv1.Error {
 	return normalizeOperatorStates(o, "operator")
 }
 
-// normalizeDescriptor checks the kind, the types and the TTL of a state and fills in
-// the defaults of the TTL. The text says what is wrong, "" for nothing.
+// normalizeDescriptor validates the kind, the types and the TTL of a state, and fills in the defaults of the TTL. It returns a
+// description of the problem, or "".
 func normalizeDescriptor(d *holdfastv1.StateDescriptor) string {
 	isMap := d.Kind == holdfastv1.StateKind_STATE_KIND_MAP
 	switch {
@@ -114,7 +114,7 @@ func normalizeMigrates(d Typed) string {
 func normalizeTTL(d *holdfastv1.StateDescriptor) string {
 	t := d.Ttl
 	if t.GetTtlMs() == 0 {
-		d.Ttl = nil // what is disabled has no other settings to differ in
+		d.Ttl = nil // a disabled TTL must not make two specifications differ
 		return ""
 	}
 	if holdfastv1.TtlUpdateType_name[int32(t.UpdateType)] == "" {
@@ -129,8 +129,7 @@ func normalizeTTL(d *holdfastv1.StateDescriptor) string {
 	return ""
 }
 
-// normalizeOperatorStates checks the operator states of an operator. Their names are
-// of one kind with those of its keyed states.
+// normalizeOperatorStates validates the operator states of an operator. They share one namespace with its keyed states.
 func normalizeOperatorStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	field += ".operator_states"
 	names := map[string]string{}

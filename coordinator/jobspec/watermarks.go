@@ -9,12 +9,13 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// Defaults of how a source tells the time.
+// Defaults of a source's watermark strategy.
 const defaultIdleMs, defaultQuietMs = 5_000, 10_000
 
 const maxGroupBytes = 255
 
-// normalizeWatermarks checks how the sources of a job tell the time. Time is the least of all, so each has to say it or none.
+// normalizeWatermarks validates the watermark strategies of a job's sources. Event time is the minimum over all sources, so either
+// all of them have a strategy or none has.
 func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	s.MaxIdleLagMs = min(s.MaxIdleLagMs, longestMs)
 	if e := normalizeDefinitions(s); e != nil {
@@ -59,7 +60,7 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 
 // needsTimestamps refuses a window or a join by event time whose records come from a source without timestamps.
 func needsTimestamps(s *holdfastv1.JobSpec) *holdfastv1.Error {
-	untimed := map[string]*holdfastv1.Operator{} // for each operator, a source without timestamps before it
+	untimed := map[string]*holdfastv1.Operator{} // for each operator, an upstream source without timestamps
 	for _, o := range s.Operators {
 		if lacksTimestamps(o) {
 			untimed[o.Uid] = o

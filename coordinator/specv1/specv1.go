@@ -1,7 +1,7 @@
-// Package specv1 normalizes job specifications by the rules of cluster version 1, as the release that began it
-// did (commit 7dd8138). Entries of that version have a specification as the program sent it, and every node that
-// applies them must make the same job of it. So nothing here changes, and nothing here asks what does: neither
-// tables that are generated from the protos nor constants of other packages.
+// Package specv1 normalizes job specifications by the rules of cluster version 1, exactly as its first release did (commit
+// 7dd8138). Log entries of that version hold the specification as the program sent it, and every node must derive the same job from
+// it. This package must therefore never change, and must not depend on anything that can: neither tables generated from the protos
+// nor constants of other packages.
 package specv1
 
 import (
@@ -199,7 +199,7 @@ func restartStrategy(s *holdfastv1.JobSpec) string {
 			s.RestartStrategy = exponentialDelay(&holdfastv1.ExponentialDelay{})
 		}
 	}
-	// Written so that no comparison with NaN lets it pass.
+	// The comparisons are written so that NaN fails them.
 	if x := s.RestartStrategy.GetExponentialDelay(); x != nil && !(x.BackoffMultiplier >= 1 && x.BackoffMultiplier <= maxMultiplier &&
 		x.JitterFactor >= 0 && x.JitterFactor <= 1 && x.MaxBackoffMs >= x.InitialBackoffMs) {
 		return "restart_strategy"
@@ -362,7 +362,7 @@ func typed(value, key string, isMap bool) bool {
 	return typeRE.MatchString(value) && (isMap && typeRE.MatchString(key) || !isMap && key == "")
 }
 
-// chained refuses what would need records to move between subtasks.
+// chained refuses an operator that would need records to move between subtasks.
 func chained(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, head map[string]string) bool {
 	if o.Source != nil {
 		head[o.Uid] = o.Uid
@@ -386,7 +386,7 @@ func chained(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, head 
 	return true
 }
 
-// guarantees refuses what needs checkpoints where there are none, or none of the mode.
+// guarantees refuses settings that need checkpoints if the job takes none, or takes them in the wrong mode.
 func guarantees(s *holdfastv1.JobSpec) string {
 	for _, o := range s.Operators {
 		needs := o.Sink.GetDeliveryGuarantee() > holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE || len(o.OperatorStates) > 0

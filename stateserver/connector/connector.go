@@ -84,7 +84,7 @@ type Backlog struct {
 // Assignment describes the publisher that opens a target.
 type Assignment struct {
 	SinkID, JobName, OperatorUID, Node string
-	// Operators are those of the sink's job. They must not be changed.
+	// Operators lists the operators of the sink's job. They must not be changed.
 	Operators []*holdfastv1.Operator
 	// Current asks the leader whether the sink is still assigned to this publisher.
 	Current func(context.Context) bool

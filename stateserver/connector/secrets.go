@@ -14,17 +14,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/settings"
 )
 
-// secretPrefix is how the names of the variables begin that a job may name.
+// secretPrefix is the prefix of the environment variables that a job may refer to.
 const secretPrefix = "HOLDFAST_SECRET_"
 
 // maxSecretBytes bounds a file that a property names.
 const maxSecretBytes = 64 << 10
 
-// Secrets fills references in properties. Whoever submits a job chooses the references
-// and the brokers that learn their values, so only what the owner of the node has meant
-// for this is given out.
+// Secrets resolves references to secrets in properties. A job's submitter chooses both the references and the servers that receive
+// their values, so only secrets that the node's owner has set aside for jobs are resolved.
 type Secrets struct {
-	Directory string // of the files; empty: there are none
+	Directory string // the directory of secret files, or "" if there is none
 }
 
 // Resolve replaces the references to secrets in properties. Errors never contain a value.
@@ -53,7 +52,7 @@ func checkVariable(name string) error {
 	return nil
 }
 
-// file reads a file below the directory, wherever links in it lead.
+// file reads a file below the directory. Symbolic links must not lead out of the directory.
 func (r Secrets) file(name string) (string, error) {
 	if r.Directory == "" {
 		return "", errors.New("this node allows no secret files: sink.secrets.directory is not set")
@@ -115,7 +114,7 @@ func IsReference(value string) bool {
 	return value != "" && settings.SecretReference.FindString(value) == value
 }
 
-// Fingerprint tells properties apart without keeping secrets.
+// Fingerprint returns a hash that distinguishes sets of properties without retaining their secrets.
 func Fingerprint(props map[string]string) string {
 	h := sha256.New()
 	for _, k := range slices.Sorted(maps.Keys(props)) {

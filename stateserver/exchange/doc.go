@@ -1,3 +1,3 @@
-// Package exchange moves records from one subtask of a job to another: docs/exchange.md has the rules, DESIGN.md how this
-// node keeps them.
+// Package exchange moves records between the subtasks of a job. docs/exchange.md has the rules, and DESIGN.md explains how a node
+// implements them.
 package exchange

@@ -18,11 +18,11 @@ import (
 type Config struct {
 	// Context ends all links.
 	Context context.Context
-	// NodeID is this node's: a target on it gets its frames by a call.
+	// NodeID is the id of this node. Targets on this node receive their frames by a direct call.
 	NodeID string
-	// Connect returns the connection for frames to another node. It connects when it is used.
+	// Connect returns the connection that carries frames to another node. The connection is established on first use.
 	Connect func(nodeID string) (grpc.ClientConnInterface, error)
-	// Memory is charged with the records that are on their way. nil: there is no limit.
+	// Memory is charged for records in flight. If it is nil, there is no limit.
 	Memory *budget.Budget
 	Logger *slog.Logger
 }
@@ -30,10 +30,10 @@ type Config struct {
 // Assignment describes an attempt of a subtask that exchanges records with other subtasks.
 type Assignment struct {
 	JobID string
-	// Epoch is the fencing token of the attempt, and of all others of the region.
+	// Epoch is the fencing token that all attempts of the region share.
 	Subtask, Epoch uint64
 	Index          uint32
-	// Parallelism and the key groups, the end not among them, say what was in flight to this subtask.
+	// Parallelism and the key group range (end exclusive) determine which restored in-flight records belong to this subtask.
 	Parallelism, KeyGroupStart, KeyGroupEnd uint32
 	AtLeastOnce, EventTime                  bool
 	Inputs, Outputs                         []coordinator.EdgeView
@@ -44,15 +44,16 @@ type Assignment struct {
 // Client receives the records and events for the client of an attempt. Its methods are called one at a time, with no lock of this package
 // held, and must not block.
 type Client interface {
-	// Input has its fencing token, and may not be changed.
+	// Input delivers records. The message already has its fencing token, and must not be changed.
 	Input(m *holdfastv1.Input)
-	// Watermark tells how far time has come, in its place among the inputs. Port.WatermarkPassed answers each.
+	// Watermark delivers a watermark, in order with the inputs. The client answers each with Port.WatermarkPassed.
 	Watermark(m watermark.Mark)
-	// Answered is of messages with an edge_id.
+	// Answered acknowledges the client's messages with an edge_id, up to a sequence number.
 	Answered(throughOutputSeq uint64)
-	// CutDue tells that Barrier of this checkpoint may go to the client, once this node sees it pending: the cut is aligned, or early.
+	// CutDue reports that the checkpoint's Barrier may be sent to the client once this node sees the checkpoint pending. Either the
+	// barriers are aligned, or the checkpoint is taken unaligned.
 	CutDue(checkpoint uint64)
-	// Failed tells that the attempt cannot continue.
+	// Failed reports that the attempt cannot continue.
 	Failed(e *holdfastv1.Error)
 }
 
@@ -62,26 +63,26 @@ type Exchange struct {
 	limits limits // of its queues
 
 	mu sync.RWMutex
-	// open are all ports, total is what those did that are closed.
+	// open holds all open ports. total sums the counters of closed ports.
 	open  map[*Port]bool
 	total Counters
-	// ports are those that are open, of subtasks with inputs.
+	// ports holds the open ports of subtasks with inputs.
 	ports map[uint64]*Port
-	// early has what came for subtasks before their ports were opened, ended the epochs whose ports were closed.
+	// early holds the frames that arrived before their subtask's port was opened. ended holds the epochs whose ports were closed.
 	early map[uint64]*early
 	ended map[uint64]ended
-	// lingering have finished, and what they have sent is not answered by other nodes.
+	// lingering holds finished senders whose frames other nodes have not acknowledged yet.
 	lingering map[*sender]bool
 	links     map[string]*nodeLink
-	// streams counts those that came from other nodes.
+	// streams counts the streams that other nodes have opened.
 	streams uint64
 }
 
-// early is what came for an epoch that this node has not acted on, in order.
+// early holds, in order, the frames of an epoch that this node has not started yet.
 type early struct {
 	epoch  uint64
 	frames []earlyFrame
-	// from is who has sent the newest frame of each sender, received the number of that.
+	// from is the origin of each sender's newest frame, and received is that frame's number.
 	from     map[uint64]origin
 	received map[uint64]uint64
 }
@@ -94,10 +95,10 @@ type earlyFrame struct {
 // ended is a port that was closed.
 type ended struct {
 	epoch    uint64
-	finished bool // its senders need their answers still
+	finished bool // its senders still need their acknowledgements
 }
 
-// New makes the exchange of a node.
+// New creates the exchange of a node.
 func New(c Config) *Exchange {
 	return &Exchange{cfg: c, limits: defaultLimits, open: map[*Port]bool{}, ports: map[uint64]*Port{}, early: map[uint64]*early{}, ended: map[uint64]ended{}, lingering: map[*sender]bool{}, links: map[string]*nodeLink{}}
 }
@@ -120,12 +121,12 @@ func (x *Exchange) Open(a Assignment, c Client) *Port {
 	return p
 }
 
-// register makes frames find a port, after those that came before it. The answers are to be given.
+// register routes frames to a port, starting with those that arrived early. The caller must deliver the returned acknowledgements.
 func (x *Exchange) register(p *Port) (answers []answer) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if other := x.ports[p.Subtask]; other != nil && other.Epoch > p.Epoch {
-		return nil // a stream that is late: the attempt is over
+		return nil // a delayed stream, whose attempt has already ended
 	}
 	x.ports[p.Subtask] = p
 	e := x.early[p.Subtask]
@@ -145,7 +146,7 @@ func (x *Exchange) register(p *Port) (answers []answer) {
 	return answers
 }
 
-// closed makes frames for a port that is closed go nowhere. finished: the subtask has.
+// closed records that a port is closed, so that its frames are dropped. finished is set if the subtask has finished.
 func (x *Exchange) closed(p *Port, finished bool) {
 	c := p.Counters()
 	x.mu.Lock()
@@ -163,7 +164,8 @@ func (x *Exchange) closed(p *Port, finished bool) {
 	}
 }
 
-// deliver brings a frame to its target here (rule X2). It returns how far the sender has answers, if that is new to it.
+// deliver passes a frame to its target on this node (rule X2). It returns the frame number up to which the sender is acknowledged,
+// if that has advanced.
 func (x *Exchange) deliver(w way, f *frame, from origin) (through uint64) {
 	x.mu.RLock()
 	p := x.ports[w.target]
@@ -176,7 +178,8 @@ func (x *Exchange) deliver(w way, f *frame, from origin) (through uint64) {
 	return p.in.receive(w.sender, f, from)
 }
 
-// keep keeps a frame of an epoch that this node has not acted on, or returns the port that was opened meanwhile.
+// keep stores a frame of an epoch that this node has not started yet. If the port was opened meanwhile, it returns the port
+// instead.
 func (x *Exchange) keep(w way, f *frame, from origin) (p *Port, through uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -229,7 +232,7 @@ func (x *Exchange) Sweep(epochOf func(subtask uint64) uint64) {
 	}
 }
 
-// drop forgets epochs before those that are given, and returns senders whose time is over.
+// drop forgets the epochs before the given ones, and returns the lingering senders whose epoch has ended.
 func (x *Exchange) drop(now map[uint64]uint64) (over []*sender) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -249,7 +252,7 @@ func (x *Exchange) drop(now map[uint64]uint64) (over []*sender) {
 	return over
 }
 
-// linger keeps a sender that has finished until what it has sent is answered.
+// linger keeps a finished sender until all of its frames are acknowledged.
 func (x *Exchange) linger(s *sender) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -1,6 +1,6 @@
 package exchange
 
-// fifo is a queue in one piece of memory. The zero value is empty.
+// fifo is a queue in one contiguous slice. The zero value is empty.
 type fifo[T any] struct {
 	items []T
 	head  int

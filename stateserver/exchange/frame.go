@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// kind is what a frame has.
+// kind is the type of a frame's content.
 type kind uint8
 
 const (
@@ -19,8 +19,7 @@ const (
 	mark
 )
 
-// frame is one step of what a sender sends to a target. Nobody changes it once it is sent: the queue of a target on this node has
-// the same one.
+// frame is one message from a sender to a target. It must not be changed once it is sent, because a target on this node shares it.
 type frame struct {
 	number     uint64
 	kind       kind
@@ -28,23 +27,23 @@ type frame struct {
 	batch      *holdfastv1.OutputBatch
 	checkpoint uint64 // of a barrier
 	mark       watermark.Mark
-	// cost is what it counts in a queue, in bytes.
+	// cost is the number of bytes that the frame counts for in a queue.
 	cost int
-	// message is the client's that it is of; nil: of none.
+	// message is the client's message that the frame came from, or nil.
 	message *message
 }
 
-// way names the frames that share their numbers.
+// way identifies one sequence of frames, which are numbered consecutively.
 type way struct{ epoch, sender, target uint64 }
 
-// frameCost and recordCost are what a frame and a record take beside keys and values.
+// frameCost and recordCost are the overheads of a frame and of a record, in addition to keys and values.
 const frameCost, recordCost = 512, 16
 
 func costOf(b *holdfastv1.OutputBatch) int {
 	return frameCost + recordCost*len(b.KeyLengths) + len(b.Keys) + len(b.Values) + originBytes(b)
 }
 
-// wireBytes bounds the bytes of a batch in a message; it is exact where that matters.
+// wireBytes returns an upper bound on the encoded size of a batch. The result is exact if the estimate exceeds limit.
 func wireBytes(b *holdfastv1.OutputBatch, limit int) int {
 	// Two lengths of at most 5 bytes, a timestamp of 10, and an origin of 15.
 	if n := 35*len(b.KeyLengths) + len(b.Keys) + len(b.Values) + 64 + originBytes(b); n <= limit {
@@ -72,7 +71,7 @@ func (f *frame) wire(w way) *internalv1.ExchangeFrame {
 	return m
 }
 
-// frameOf reads a frame of another node; nil: this release does not know its content.
+// frameOf decodes a frame from another node. It returns nil if this release does not know the frame's content.
 func frameOf(m *internalv1.ExchangeFrame) *frame {
 	f := &frame{number: m.Number}
 	switch c := m.Content.(type) {

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// manyLooks is at how many keys is looked between two calls of take, about: fast subtasks have a sample of theirs.
+	// manyLooks is roughly how many keys are sampled between two calls of take. A fast subtask samples only some of its keys.
 	manyLooks, firstEvery = 1000, 32
 	// maxCounted bounds the keys that are counted, and maxKeyShown the bytes that are kept of each.
 	maxCounted, maxKeyShown = 64, 100
-	// fewLooks is from how many on a share says something, and hotPercent from which share on a key is hot.
+	// fewLooks is the minimum sample size for a meaningful share. hotPercent is the share from which a key is hot.
 	fewLooks, hotPercent = 50, 10
 	maxHot               = 3
 )
@@ -23,11 +23,12 @@ const (
 type hotKeys struct {
 	counts map[string]int
 	looks  int
-	// records have come since the last call of take. The key of one in every is looked at, and skip are the next ones that are not.
+	// records counts the records since the last call of take. One record in every is sampled, and skip is the number of records
+	// before the next sample.
 	records, every, skip int
 }
 
-// look takes a batch of records with keys.
+// look samples the keys of a batch.
 func (h *hotKeys) look(b *holdfastv1.OutputBatch) {
 	n := len(b.KeyLengths)
 	h.records += n
@@ -37,7 +38,7 @@ func (h *hotKeys) look(b *holdfastv1.OutputBatch) {
 			size := bytesOf(l)
 			if i == h.skip {
 				h.count(b.Keys[at : at+min(size, maxKeyShown)])
-				h.skip += 1 + rand.IntN(max(2*h.every, 2)-1) // not at the same place of what repeats itself
+				h.skip += 1 + rand.IntN(max(2*h.every, 2)-1) // random steps avoid locking onto a periodic pattern
 			}
 			at += size
 		}
@@ -62,7 +63,7 @@ func (h *hotKeys) count(key []byte) {
 	}
 }
 
-// take returns the hot keys. What was counted so far counts half from now on.
+// take returns the hot keys, and halves the counts so far.
 func (h *hotKeys) take() (hot []*holdfastv1.HotKey) {
 	h.every, h.records = max(h.records/manyLooks, 1), 0
 	if h.looks < fewLooks {

@@ -14,7 +14,7 @@ import (
 type InFlight struct {
 	checkpoint uint64
 	content    *holdfastv1.InFlight
-	// done is closed when the barriers of all senders are there, or when the checkpoint is over before.
+	// done is closed when the barriers of all senders have arrived, or when the checkpoint ends earlier.
 	done chan struct{}
 	over bool
 }
@@ -34,7 +34,7 @@ func (f *InFlight) Wait(ctx context.Context) (*holdfastv1.InFlight, error) {
 	return f.merged(), nil
 }
 
-// merged has few large batches in place of many small ones.
+// merged returns the records in a few large batches instead of many small ones.
 func (f *InFlight) merged() *holdfastv1.InFlight {
 	out := &holdfastv1.InFlight{SubtaskIndex: f.content.SubtaskIndex, Parallelism: f.content.Parallelism}
 	for rest := f.content.Records; len(rest) > 0; {
@@ -86,7 +86,7 @@ func (p *Port) Restore(old []*holdfastv1.InFlight) {
 				return e.OperatorUID == r.OperatorUid && e.Input == r.Input && e.FromUID == r.FromUid
 			})
 			if i < 0 {
-				continue // the program has the operator, or its input, no longer
+				continue // the program has dropped the operator or this input
 			}
 			if b := p.share(&p.Inputs[i], f, r.Batch); b != nil {
 				frames = append(frames, &frame{edge: p.Inputs[i].ID, batch: b, cost: costOf(b)})
@@ -96,8 +96,8 @@ func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	p.in.restore(frames)
 }
 
-// share returns what this subtask gets of records that were in flight to one of the old ones, nil for nothing: by key those of its own
-// key groups, else all or none by the index. Withdrawals go to every subtask.
+// share returns this subtask's share of an old subtask's in-flight records, or nil. Keyed records go by key group; other records
+// all go to one subtask, chosen by index. Withdrawals go to every subtask.
 func (a *Assignment) share(e *coordinator.EdgeView, old *holdfastv1.InFlight, b *holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
 	switch {
 	case old.Parallelism == a.Parallelism:
@@ -124,7 +124,7 @@ func (a *Assignment) share(e *coordinator.EdgeView, old *holdfastv1.InFlight, b 
 	})
 }
 
-// pick copies the records of a batch that are wanted, in their order; nil: none is.
+// pick copies the wanted records of a batch, in order. It returns nil if none is wanted.
 func pick(b *holdfastv1.OutputBatch, wanted func(i int, key []byte) bool) *holdfastv1.OutputBatch {
 	var p part
 	var take []bool
@@ -154,7 +154,7 @@ func pick(b *holdfastv1.OutputBatch, wanted func(i int, key []byte) bool) *holdf
 	return p.batch
 }
 
-// restore puts frames before all others. Their senders are gone, and nobody waits for an answer.
+// restore puts restored frames at the head of the queue. Their senders are gone, so they need no acknowledgement.
 func (q *queue) restore(frames []*frame) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -176,8 +176,8 @@ func (q *queue) restore(frames []*frame) {
 	q.open, q.came = len(frames)+open, q.came+total
 }
 
-// cutEarly reports whether the cut of the newest checkpoint need not wait any longer until everything before the barriers is
-// processed. The caller holds mu.
+// cutEarly reports whether the newest checkpoint should be taken unaligned, without waiting until all records before the barriers
+// are processed. The caller holds mu.
 func (q *queue) cutEarly() bool {
 	switch {
 	case q.closed, q.atLeastOnce, q.newest != q.pending, q.mayFly == 0, time.Since(q.began) < q.limits.cutAfter:
@@ -185,11 +185,11 @@ func (q *queue) cutEarly() bool {
 	case q.mayFly == coordinator.InFlightNoLimit:
 		return true
 	}
-	// Nothing that belongs to it comes later, and so it has a bound.
+	// All barriers have arrived, so the size of the in-flight records is known.
 	return q.allThere() && q.waiting() <= q.mayFly
 }
 
-// waiting is about what the records that are not processed have when they are merged. The caller holds mu.
+// waiting estimates the size of the unprocessed records once they are merged. The caller holds mu.
 func (q *queue) waiting() (bytes int) {
 	for i := range q.hand.len() {
 		if g := q.hand.at(i); g.batch != nil {
@@ -204,15 +204,15 @@ func (q *queue) waiting() (bytes int) {
 	return bytes
 }
 
-// isThere reports whether the barrier of the newest checkpoint has come from a sender, or that has finished.
+// isThere reports whether a sender has delivered its barrier of the newest checkpoint, or has finished.
 func (q *queue) isThere(in *inlet) bool { return in.finished || in.barrier == q.newest }
 
 func (q *queue) allThere() bool {
 	return !slices.ContainsFunc(q.inlets, func(in *inlet) bool { return !q.isThere(in) })
 }
 
-// beginCut notes that a checkpoint is newer than all others here. What was held and what was in flight for an older one is not any
-// more (rule X9). The caller holds mu.
+// beginCut starts tracking a new checkpoint. It releases the held frames and drops the in-flight records of any older checkpoint
+// (rule X9). The caller holds mu.
 func (q *queue) beginCut(checkpoint uint64) {
 	q.release()
 	q.dropFlight()
@@ -224,8 +224,9 @@ func (q *queue) beginCut(checkpoint uint64) {
 	})
 }
 
-// fly takes what is in flight at an early cut: everything from a record of an input on. false: the client has processed that, or
-// was never sent it. What was held stands after the barriers, and is not in the line yet. The caller holds mu.
+// fly collects the in-flight records of an unaligned checkpoint, starting at the given record of an input. It returns false if the
+// client has already processed that input, or was never sent it. Held frames come after the barriers, and are not in the line yet.
+// The caller holds mu.
 func (q *queue) fly(seq uint64, record uint32) bool {
 	f := &InFlight{
 		checkpoint: q.newest, done: make(chan struct{}),
@@ -258,14 +259,14 @@ func (q *queue) fly(seq uint64, record uint32) bool {
 	return true
 }
 
-// landed ends what is in flight when the barriers of all senders are there. The caller holds mu.
+// landed completes the in-flight records once the barriers of all senders have arrived. The caller holds mu.
 func (q *queue) landed() {
 	if q.flight != nil && !q.flight.isDone() && q.allThere() {
 		close(q.flight.done)
 	}
 }
 
-// dropFlight gives up what is in flight for a checkpoint that is over. The caller holds mu.
+// dropFlight discards the in-flight records of a checkpoint that has ended. The caller holds mu.
 func (q *queue) dropFlight() {
 	if q.flight != nil && !q.flight.isDone() {
 		q.flight.over = true

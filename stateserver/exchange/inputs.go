@@ -8,19 +8,21 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// An input may cost a client much more than its records do: a round trip for their state, or a call of a batch function. So inputs
-// are as large as what waits allows, and W follows what the client gets done, not how long records wait.
+// An input has a fixed cost for the client, such as a round trip for state or a call of a batch function. Inputs are therefore made
+// as large as the waiting frames allow, and the window W follows the client's throughput, not the waiting time of records.
 
-// maxPassed bounds how many frames the records of an input may pass.
+// maxPassed limits how many frames the records of an input may overtake.
 const maxPassed = 256
 
-// hasRoom reports whether the client can take an input. While it has one, small frames gather. The caller holds mu.
+// hasRoom reports whether the client can take another input. While it is busy with one, small frames accumulate. The caller holds
+// mu.
 func (q *queue) hasRoom() bool {
 	return q.handInputs == 0 ||
 		q.handInputs < q.limits.maxInHand && q.handBytes < q.limits.inHandBytes && q.came-q.left-q.handBytes >= q.limits.gatherBytes
 }
 
-// give makes an input of the first frame of the line, and of those of its edge that may go with it. The caller holds mu.
+// give builds an input from the first frame of the line, and from later frames of the same edge that may join it. The caller holds
+// mu.
 func (q *queue) give() *holdfastv1.Input {
 	edge := q.line.at(0).f.edge
 	batches, cost := q.gather(edge)
@@ -37,8 +39,8 @@ func (q *queue) give() *holdfastv1.Input {
 	return m
 }
 
-// gather takes answered frames of an edge out of the line. They pass those of other edges, and watermarks by which none of their
-// records is late; never a barrier or an end (rule X6). The caller holds mu.
+// gather removes the acknowledged frames of an edge from the line. They may overtake frames of other edges, and watermarks that
+// would make none of their records late, but never a barrier or an end (rule X6). The caller holds mu.
 func (q *queue) gather(edge uint32) (batches []*holdfastv1.OutputBatch, cost int) {
 	batches, passed := q.inputBatches[:0], q.passedOver[:0]
 	seen := 0
@@ -68,12 +70,12 @@ func (q *queue) gather(edge uint32) (batches []*holdfastv1.OutputBatch, cost int
 	return batches, cost
 }
 
-// isLate reports whether a batch has a record that is not after a watermark.
+// isLate reports whether a batch has a record at or before a watermark.
 func isLate(b *holdfastv1.OutputBatch, time int64) bool {
 	return time != watermark.None && (len(b.TimestampsMs) == 0 || slices.Min(b.TimestampsMs) <= time)
 }
 
-// pace is what the client has done since W was last set.
+// pace measures the client's throughput since the window W was last set.
 type pace struct {
 	bytes int
 	busy  time.Duration
@@ -87,8 +89,8 @@ type pace struct {
 // input, up to longestHorizon. Otherwise such a client would get its records one by one.
 const fixedShare, longestHorizon = 3, 30 * time.Second
 
-// follow takes an input that is processed. It makes W what the client processes in limits.horizon: an aligned cut waits for that
-// much. The caller holds mu.
+// follow records a processed input, and sets W to the amount that the client processes in limits.horizon. An aligned checkpoint
+// waits for that much. The caller holds mu.
 func (q *queue) follow(g *given) {
 	if q.limits.firstBytes == 0 {
 		return

@@ -9,10 +9,10 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
-// reconnect is the pause before a link that broke is opened again: twice as long each time, up to the last.
+// reconnect is the pause before a broken link is reopened. It doubles each time, up to reconnectMax.
 const reconnect, reconnectMax = 20 * time.Millisecond, 320 * time.Millisecond
 
-// nodeLink brings frames to another node, while anybody here has a target there.
+// nodeLink carries frames to another node. It exists while any sender on this node has a target there.
 type nodeLink struct {
 	x      *Exchange
 	node   string
@@ -20,11 +20,11 @@ type nodeLink struct {
 
 	mu       sync.Mutex
 	channels map[way]*channel
-	ready    fifo[*channel] // those that have frames for the stream
+	ready    fifo[*channel] // the channels that have frames to send
 	wake     chan struct{}
 }
 
-// join makes a channel go by the link to a node.
+// join attaches a channel to the link to a node.
 func (x *Exchange) join(node string, c *channel) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -41,7 +41,7 @@ func (x *Exchange) join(node string, c *channel) {
 	l.channels[c.way] = c
 }
 
-// part takes a channel from its link, and ends a link that has none.
+// part detaches a channel from its link, and closes the link if no channel is left.
 func (x *Exchange) part(c *channel) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -88,7 +88,7 @@ func (l *nodeLink) run(ctx context.Context) {
 	}
 }
 
-// stream sends on one stream until it breaks. First goes everything that has no answer.
+// stream sends on one stream until it breaks. It first resends all unacknowledged frames.
 func (l *nodeLink) stream(ctx context.Context) error {
 	conn, err := l.x.cfg.Connect(l.node)
 	if err != nil {
@@ -138,7 +138,7 @@ func (l *nodeLink) all() (out []*channel) {
 	return out
 }
 
-// next waits for a channel with frames. They have turns. nil: the stream has ended.
+// next waits for a channel with frames; channels take turns. It returns nil when the stream has ended.
 func (l *nodeLink) next(ctx context.Context) *channel {
 	for ctx.Err() == nil {
 		l.mu.Lock()
@@ -157,7 +157,7 @@ func (l *nodeLink) next(ctx context.Context) *channel {
 	return nil
 }
 
-// listen takes answers until the stream ends.
+// listen receives acknowledgements until the stream ends.
 func (l *nodeLink) listen(stream internalv1.PeerService_ExchangeClient) error {
 	for {
 		a, err := stream.Recv()

@@ -30,7 +30,7 @@ func (x *Exchange) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(queuedDesc, prometheus.GaugeValue, float64(c.Queued))
 }
 
-// counters adds up those of all ports, that are open or were.
+// counters sums the counters of all open and closed ports.
 func (x *Exchange) counters() Counters {
 	x.mu.RLock()
 	c := x.total

@@ -6,15 +6,15 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Records tell from which splits of sources they come (14.3 of the protocol): a batch has a table of splits, and for each record an
-// index into it and the distance of its offset from that of the table. Batches of clients that do not say it have none of the columns.
+// Each record names the source split that it derives from (protocol 14.3). A batch has a table of splits with base offsets, and for
+// each record an index into that table and a relative offset. Batches from clients that do not track origins lack these columns.
 
-// sharedOrigins is how many splits a batch may have that is cut into parts, for these to share the table.
+// sharedOrigins is the largest table of splits that the parts of a divided batch share without pruning it.
 const sharedOrigins = 16
 
 func hasOrigins(b *holdfastv1.OutputBatch) bool { return len(b.RecordOffsets) > 0 }
 
-// checkOrigins refuses columns that do not fit together.
+// checkOrigins refuses a batch whose origin columns are inconsistent.
 func (o *outgoing) checkOrigins(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	n := len(b.KeyLengths)
 	switch {
@@ -29,7 +29,7 @@ func (o *outgoing) checkOrigins(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	return nil
 }
 
-// originBytes bounds what the origins of a batch take in a message.
+// originBytes returns an upper bound on the encoded size of a batch's origins.
 func originBytes(b *holdfastv1.OutputBatch) int {
 	if !hasOrigins(b) {
 		return 0
@@ -52,7 +52,7 @@ func makeRoomForOrigins(to, from *holdfastv1.OutputBatch) {
 	}
 }
 
-// copyOrigin copies that of record i into record j of a part.
+// copyOrigin copies the origin of record i of a batch to record j of a part.
 func copyOrigin(to *holdfastv1.OutputBatch, j int, from *holdfastv1.OutputBatch, i int) {
 	if to.RecordOffsets == nil {
 		return
@@ -63,7 +63,7 @@ func copyOrigin(to *holdfastv1.OutputBatch, j int, from *holdfastv1.OutputBatch,
 	}
 }
 
-// dropOrigins takes splits out of the table of a part that none of its records is of, if the table is large.
+// dropOrigins removes unused splits from a part's table, if the table is large.
 func dropOrigins(b *holdfastv1.OutputBatch) {
 	if len(b.Origins) <= sharedOrigins || len(b.RecordOrigins) == 0 {
 		return
@@ -80,7 +80,7 @@ func dropOrigins(b *holdfastv1.OutputBatch) {
 	b.Origins = left
 }
 
-// originsOf are those of records from one on, before another one.
+// originsOf returns the origin columns of the records in the range [from, to).
 func originsOf(b *holdfastv1.OutputBatch, from, to int) (origins []*holdfastv1.Origin, of []uint32, offsets []int64) {
 	if !hasOrigins(b) {
 		return nil, nil, nil
@@ -110,7 +110,7 @@ func isForAll(b *holdfastv1.OutputBatch, i int) bool {
 	return b.Origins[b.RecordOrigins[i]].GetWithdrawal()
 }
 
-// mergeOrigins gives a batch that is made of others their origins.
+// mergeOrigins gives a merged batch the origins of the batches that it was made from.
 func mergeOrigins(out *holdfastv1.OutputBatch, batches []*holdfastv1.OutputBatch) {
 	any := false
 	for _, b := range batches {
@@ -131,7 +131,7 @@ func mergeOrigins(out *holdfastv1.OutputBatch, batches []*holdfastv1.OutputBatch
 		}
 		return at
 	}
-	var at []uint32 // the place of each origin of a batch
+	var at []uint32 // the new index of each origin of a batch
 	for _, b := range batches {
 		if !hasOrigins(b) {
 			none := place(&holdfastv1.Origin{})

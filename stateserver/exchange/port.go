@@ -14,7 +14,7 @@ type Port struct {
 	Assignment
 	client Client
 	out    *sender
-	in     *queue // nil: the subtask has no inputs
+	in     *queue // nil if the subtask has no inputs
 	pokes  chan struct{}
 	done   chan struct{}
 	once   sync.Once // closes it
@@ -23,9 +23,9 @@ type Port struct {
 // Counters count the records and bytes that a port has moved since it was opened.
 type Counters struct {
 	RecordsIn, BytesIn, RecordsOut, BytesOut uint64
-	// WithoutRoom is how long the client had as many messages without an answer as it may.
+	// WithoutRoom is how long the client was blocked by the limit on unacknowledged messages.
 	WithoutRoom time.Duration
-	// Queued are the bytes that have come and are not processed.
+	// Queued is the number of bytes received but not yet processed.
 	Queued int
 }
 

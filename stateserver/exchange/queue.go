@@ -13,17 +13,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// limits bound a queue.
+// limits holds the size limits of a queue.
 type limits struct {
-	// W of rule X5, before which a frame is answered, is queueBytes at most and firstBytes at the beginning.
+	// A frame is acknowledged once it is within the window W of rule X5. W starts at firstBytes and grows up to queueBytes.
 	queueBytes, firstBytes int
-	// horizon is how long the client may need for W.
+	// horizon is how long the client may take to process W bytes.
 	horizon time.Duration
-	// maxInHand and inHandBytes bound what a client has been sent and has not processed. inHandBytes is below queueBytes.
+	// maxInHand and inHandBytes limit the inputs that a client has received but not processed. inHandBytes is below queueBytes.
 	maxInHand, inHandBytes int
-	// mergeBytes bounds the input that is made of several frames. A client that has an input gets another one once gatherBytes wait.
+	// mergeBytes limits an input that is merged from several frames. A busy client gets another input once gatherBytes are waiting.
 	mergeBytes, gatherBytes int
-	// cutAfter is how long a cut waits, from the first barrier on, until everything before the barriers is processed (rule X7).
+	// cutAfter is how long a checkpoint waits for alignment, counted from its first barrier, before it is taken unaligned (rule
+	// X7).
 	cutAfter time.Duration
 }
 
@@ -32,7 +33,7 @@ var defaultLimits = limits{
 	cutAfter: 100 * time.Millisecond,
 }
 
-// answerer is told how far frames are answered.
+// answerer receives the acknowledgements of frames.
 type answerer interface{ answer(w way, through uint64) }
 
 // origin is where a frame came from. Of two streams of one node the one with the higher order is newer.
@@ -41,7 +42,7 @@ type origin struct {
 	order uint64
 }
 
-// queue is what has come for a subtask and is not processed.
+// queue holds the frames that a subtask has received but not processed.
 type queue struct {
 	port        *Port
 	subtask     uint64
@@ -53,46 +54,47 @@ type queue struct {
 	keys   hotKeys
 	inlets []*inlet // by the order of the senders in the assignment
 	of     map[uint64]*inlet
-	begun  bool // the client has its Assign
+	begun  bool // the client has received its Assign
 	closed bool
 	failed *holdfastv1.Error
 
-	// line is what may go to the client, in order; the first open of it are answered.
+	// line holds the frames that may go to the client, in order. The first open of them are acknowledged.
 	line fifo[entry]
 	open int
-	// window is W, and short that a frame had to wait since it was changed.
+	// window is W. short is set if a frame has had to wait since W last changed.
 	window int
 	short  bool
 	pace   pace
-	// hand is what the client has, and barriers and ends that count when it has processed what is before them.
+	// hand holds the inputs that the client has received. It also holds barriers and ends, which take effect once the client has
+	// processed the inputs before them.
 	hand         fifo[given]
 	handInputs   int
 	handBytes    int
-	sent, last   uint64 // input_seq: the newest, and that of Input.last
-	came, left   int    // bytes that have come into the line, and have been processed
+	sent, last   uint64 // the newest input_seq, and the input_seq that had Input.last
+	came, left   int    // bytes that have entered the line, and bytes that have been processed
 	heldBytes    int
 	memory       *budget.Account
 	processed    uint64    // input_seq
 	ends         int       // senders whose end has been reached
-	newest       uint64    // checkpoint whose barrier has arrived last (rule X9)
-	began        time.Time // when the first one of it did
-	over         uint64    // newest checkpoint that holds nothing any more: cut here, or decided
+	newest       uint64    // the newest checkpoint of which a barrier has arrived (rule X9)
+	began        time.Time // when its first barrier arrived
+	over         uint64    // the newest checkpoint that holds back no frames, being cut here or decided
 	pending      uint64    // checkpoint that this node has seen pending
-	mayFly       int       // bytes that may be in flight at its cut; 0: that is aligned
-	early        uint64    // newest checkpoint whose cut is early
+	mayFly       int       // bytes that may be in flight at its cut; 0 means aligned
+	early        uint64    // the newest checkpoint that is taken unaligned
 	flight       *InFlight
-	cutDue       uint64 // newest one that the session was told of, or is to be
+	cutDue       uint64 // the newest checkpoint that is, or was, due to be reported to the session
 	cutTold      uint64
-	due          []*inlet // senders with an answer that they were not given
+	due          []*inlet // senders with an undelivered acknowledgement
 	count        Counters
 	inputBatches []*holdfastv1.OutputBatch
 	passedOver   []entry
 	edges        map[uint32]*coordinator.EdgeView
-	restored     inlet      // of what was in flight in the restore point
-	time         *queueTime // nil: the job has no event time
+	restored     inlet      // the pseudo-sender of restored in-flight records
+	time         *queueTime // nil if the job does not use event time
 }
 
-// inlet is what a queue knows of a sender.
+// inlet is a queue's state for one sender.
 type inlet struct {
 	sender   uint64
 	index    int
@@ -101,25 +103,25 @@ type inlet struct {
 	answered uint64
 	told     uint64
 	due      bool // it is in queue.due
-	// held has the frames after a barrier, if holding.
+	// While holding is set, held collects the frames that follow a barrier.
 	holding bool
 	held    fifo[*frame]
-	barrier uint64 // newest one that has arrived
-	counted uint64 // newest one before which everything is processed
-	// finished: its last frame has arrived. gone: everything before that is processed.
+	barrier uint64 // the newest barrier that has arrived
+	counted uint64 // the newest barrier before which everything is processed
+	// finished is set once the sender's last frame has arrived, and gone once everything before that frame is processed.
 	finished, gone bool
-	// passedTime is that of its newest watermark which the input that is being made has passed.
+	// passedTime is the sender's newest watermark that the input being built has overtaken.
 	passedTime int64
 }
 
-// entry is a frame in the line. at is queue.came before it.
+// entry is a frame in the line. at is the value of queue.came before the frame arrived.
 type entry struct {
 	f  *frame
 	in *inlet
 	at int
 }
 
-// given is an input that the client has, or a barrier, an end or a watermark after it.
+// given is an input that the client has received, or a barrier, an end or a watermark that follows such an input.
 type given struct {
 	seq   uint64 // 0: it is no input
 	since time.Time
@@ -128,7 +130,7 @@ type given struct {
 	batch *holdfastv1.OutputBatch
 	f     *frame
 	in    *inlet
-	// mark numbers a watermark, which has time and stands after an input.
+	// mark is the number of a watermark, and time is its value. A watermark follows an input.
 	mark  uint64
 	time  watermark.Mark
 	after uint64
@@ -157,7 +159,7 @@ func newQueue(p *Port, a *Assignment) *queue {
 	return q
 }
 
-// receive takes a frame. It returns how far the sender has answers, if that is new to it.
+// receive accepts a frame. It returns the frame number up to which the sender is acknowledged, if that has advanced.
 func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -170,7 +172,7 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	}
 	switch {
 	case f.number <= in.received:
-		// It came before, on a stream that broke, and so may have the answer.
+		// The frame is a duplicate from a broken stream, on which its acknowledgement may have been lost too.
 		return in.answered
 	case f.number > in.received+1:
 		q.fail(fmt.Sprintf("frame %d of subtask %d came after frame %d", f.number, sender, in.received))
@@ -220,7 +222,7 @@ func (q *queue) push(in *inlet, f *frame) {
 	q.came += f.cost
 }
 
-// release puts what is held into the line. The caller holds mu.
+// release moves the held frames into the line. The caller holds mu.
 func (q *queue) release() {
 	for _, in := range q.inlets {
 		in.holding = false
@@ -231,8 +233,8 @@ func (q *queue) release() {
 	q.heldBytes = 0
 }
 
-// advance gives the answers for which there is room (rule X5), and wakes the port if it has something to do. The answers of a
-// sender that is asked for are its caller's to bring. The caller holds mu.
+// advance acknowledges the frames that fit into the window (rule X5), and wakes the port if it has work. The caller itself delivers
+// the acknowledgements of the sender own. The caller holds mu.
 func (q *queue) advance(own *inlet) {
 	q.account()
 	for q.open < q.line.len() {
@@ -253,14 +255,14 @@ func (q *queue) advance(own *inlet) {
 	}
 }
 
-// next returns the next input or watermark for the client; nil: there is none, or no room.
+// next returns the next input or watermark for the client, or nil if there is none or the client has no room.
 func (q *queue) next() (*holdfastv1.Input, *watermark.Mark) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.begun || q.closed {
 		return nil, nil
 	}
-	// What is not answered yet is behind more than a client can have.
+	// Unacknowledged frames are further back than the client's limit can reach.
 	for q.open > 0 || q.atEnd() {
 		first := records
 		if q.open > 0 {
@@ -294,10 +296,10 @@ func (q *queue) next() (*holdfastv1.Input, *watermark.Mark) {
 	return nil, nil
 }
 
-// atEnd reports whether the client is to be told that no more records come.
+// atEnd reports whether the client must now be told that its input has ended.
 func (q *queue) atEnd() bool { return q.last == 0 && q.ends == len(q.inlets) }
 
-// giveLast makes the input that says so. The caller holds mu.
+// giveLast builds the input that marks the end of the records. The caller holds mu.
 func (q *queue) giveLast() *holdfastv1.Input {
 	q.sent++
 	q.last = q.sent
@@ -306,7 +308,7 @@ func (q *queue) giveLast() *holdfastv1.Input {
 	return &holdfastv1.Input{FencingToken: q.epoch, InputSeq: q.sent, Batch: &holdfastv1.OutputBatch{}, Last: true}
 }
 
-// pop takes the first of the line, which is answered. The caller holds mu.
+// pop removes the first entry of the line, which must be acknowledged. The caller holds mu.
 func (q *queue) pop() entry {
 	q.open--
 	return q.line.pop()
@@ -325,7 +327,7 @@ func (q *queue) done(through uint64) *holdfastv1.Error {
 	return nil
 }
 
-// reached lets go what the client has processed, and counts barriers after it. The caller holds mu.
+// reached releases the inputs that the client has processed, and counts the barriers that follow them. The caller holds mu.
 func (q *queue) reached() {
 	for q.hand.len() > 0 {
 		g := q.hand.at(0)
@@ -343,7 +345,7 @@ func (q *queue) reached() {
 			case finished:
 				g.in.gone = true
 			}
-		case g.seq > q.processed && g.seq != q.last: // the last one has no records
+		case g.seq > q.processed && g.seq != q.last: // the last input has no records
 			q.check()
 			return
 		case g.seq != q.last:
@@ -357,11 +359,11 @@ func (q *queue) reached() {
 	q.check()
 }
 
-// check finds out whether the cut of the newest checkpoint may be made: when the client has processed everything before the barriers,
-// or early (rules X7, X10, X11). The caller holds mu.
+// check decides whether the newest checkpoint may be cut: either the client has processed everything before the barriers, or the
+// checkpoint is taken unaligned (rules X7, X10, X11). The caller holds mu.
 func (q *queue) check() {
 	if q.pending > q.newest && !slices.ContainsFunc(q.inlets, func(in *inlet) bool { return !in.finished }) {
-		q.beginCut(q.pending) // no barrier comes any more
+		q.beginCut(q.pending) // no more barriers will arrive
 	}
 	if q.newest <= q.over || q.newest <= q.cutDue {
 		return
@@ -376,7 +378,7 @@ func (q *queue) check() {
 	q.port.wake()
 }
 
-// passed takes BarrierPassed, and releases what was held for the checkpoint.
+// passed handles BarrierPassed, and releases the frames held for the checkpoint.
 func (q *queue) passed(checkpoint, seq uint64, record uint32) *holdfastv1.Error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -400,7 +402,7 @@ func (q *queue) passed(checkpoint, seq uint64, record uint32) *holdfastv1.Error 
 	return nil
 }
 
-// decided releases what is held for a checkpoint that is completed or aborted (rule X9).
+// decided releases the frames held for a checkpoint that has completed or been aborted (rule X9).
 func (q *queue) decided(checkpoint uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -410,7 +412,7 @@ func (q *queue) decided(checkpoint uint64) {
 	q.end(checkpoint)
 }
 
-// end ends the part that a checkpoint has here. The caller holds mu.
+// end finishes this queue's part in a checkpoint. The caller holds mu.
 func (q *queue) end(checkpoint uint64) {
 	q.over = max(q.over, checkpoint)
 	if q.newest <= q.over {
@@ -419,7 +421,7 @@ func (q *queue) end(checkpoint uint64) {
 	}
 }
 
-// isPending notes a checkpoint, and how many bytes may be in flight at its cut.
+// isPending records a pending checkpoint, and how many bytes may be in flight at its cut.
 func (q *queue) isPending(checkpoint uint64, mayFly int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -437,7 +439,7 @@ func (q *queue) begin() {
 	q.port.wake()
 }
 
-// fail ends the attempt: frames are missing, and only a new epoch has them. The caller holds mu.
+// fail ends the attempt because frames are missing, which only a restart of the region can resend. The caller holds mu.
 func (q *queue) fail(why string) {
 	if q.failed == nil {
 		q.failed = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "records between subtasks are missing: "+why)
@@ -445,14 +447,14 @@ func (q *queue) fail(why string) {
 	}
 }
 
-// answer is one that a sender is to be given.
+// answer is an acknowledgement that is due to a sender.
 type answer struct {
 	to answerer
 	way
 	through uint64
 }
 
-// answers appends those that are due, and returns a checkpoint whose cut may be made and a failure, each once.
+// answers appends the acknowledgements that are due. It also returns a checkpoint that may be cut and a failure, each only once.
 func (q *queue) answers(out []answer) (_ []answer, cutDue uint64, failed *holdfastv1.Error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -498,7 +500,7 @@ func (q *queue) room() int {
 	return q.window
 }
 
-// counters returns what the port has received. Queued is what has come and is not processed.
+// counters returns the counters of the received records. Queued covers those not processed yet.
 func (q *queue) counters() Counters {
 	q.mu.Lock()
 	defer q.mu.Unlock()

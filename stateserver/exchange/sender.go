@@ -13,19 +13,19 @@ import (
 const (
 	// OutputsInFlight is the most messages with an edge_id that a client may have unacknowledged (U in rule X5).
 	OutputsInFlight = 8
-	// maxUnanswered bounds the bytes of an attempt without an answer. One record may put out more than the window has.
+	// maxUnanswered limits the unacknowledged bytes of an attempt. One record may emit more than the window holds.
 	maxUnanswered = 256 << 20
 )
 
-// sender is the half of a port that sends.
+// sender is the sending half of a port.
 type sender struct {
 	x     *Exchange
 	port  *Port
-	edges map[uint32]*outgoing // only Emit uses what changes in them
+	edges map[uint32]*outgoing // only Emit touches their mutable fields
 
 	mu       sync.Mutex
 	channels []*channel // one for each target, whatever edges lead to it
-	// messages are those of the client that are not answered, and what is answered before them.
+	// messages holds the client's messages in order, starting with the oldest unacknowledged one.
 	messages fifo[*message]
 	answered uint64 // output_seq
 	told     uint64
@@ -36,30 +36,30 @@ type sender struct {
 	finished bool
 	closed   bool
 	gone     bool // nothing is sent any more
-	// full is since when the client has had no room; zero: it has.
+	// full is when the client ran out of room, or zero if it has room.
 	full  time.Time
 	count Counters
 }
 
-// message is one of the client's that is on its way.
+// message is a message of the client that is in flight.
 type message struct {
 	seq  uint64
 	left int // frames without an answer
 	cost int
 }
 
-// channel is the way from a sender to a target.
+// channel connects a sender to one target.
 type channel struct {
 	way
 	s *sender
-	// link leads to the node of the target; nil: it is this one.
+	// link leads to the target's node. It is nil if the target is on this node.
 	link *nodeLink
-	// number is that of the newest frame, and open those without an answer. The first sent of open are on the link's stream. The
-	// sender's mu guards them.
+	// number is the newest frame's number, and open holds the unacknowledged frames. The first sent of those have been written to
+	// the link's stream. The sender's mu guards these fields.
 	number uint64
 	open   fifo[*frame]
 	sent   int
-	// ready: the link has it in its list. The link's mu guards it.
+	// ready is set while the channel is in the link's ready list. The link's mu guards it.
 	ready bool
 }
 
@@ -154,10 +154,10 @@ func (s *sender) sendAll(f frame) {
 		own := f
 		s.send(c, &own)
 	}
-	s.settle() // a target on this node may have answered earlier frames with this one, and does not say so again
+	s.settle() // a local target may have acknowledged earlier frames just now, and will not repeat that
 }
 
-// barrier sends the barrier of a checkpoint, after everything that was put out before (rule X4).
+// barrier sends the barrier of a checkpoint, after all earlier output (rule X4).
 func (s *sender) barrier(checkpoint uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,7 +168,7 @@ func (s *sender) barrier(checkpoint uint64) {
 	s.sendAll(frame{kind: barrier, checkpoint: checkpoint})
 }
 
-// end sends that no more records come (rule X11).
+// end tells the targets that no more records follow (rule X11).
 func (s *sender) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,7 +178,7 @@ func (s *sender) end() {
 	}
 }
 
-// finish sends that nothing more comes at all (rule X11).
+// finish tells the targets that no more frames of any kind follow (rule X11).
 func (s *sender) finish() {
 	s.end()
 	s.mu.Lock()
@@ -189,7 +189,7 @@ func (s *sender) finish() {
 	}
 }
 
-// answer implements answerer: the target has room for what comes after a frame.
+// answer implements answerer. The target has room for the frames after through.
 func (c *channel) answer(_ way, through uint64) {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
@@ -197,7 +197,7 @@ func (c *channel) answer(_ way, through uint64) {
 	c.s.settle()
 }
 
-// drop forgets frames that are answered. The caller holds the sender's mu.
+// drop forgets acknowledged frames. The caller holds the sender's mu.
 func (c *channel) drop(through uint64) {
 	for c.open.len() > 0 && (*c.open.at(0)).number <= through {
 		if m := c.open.pop().message; m != nil {
@@ -207,7 +207,8 @@ func (c *channel) drop(through uint64) {
 	}
 }
 
-// settle finds out what the client can be told, and ends a port that is closed and has nothing to send. The caller holds mu.
+// settle determines which messages can be acknowledged to the client, and ends a closed port that has nothing left to send. The
+// caller holds mu.
 func (s *sender) settle() {
 	for s.messages.len() > 0 && (*s.messages.at(0)).left == 0 {
 		m := s.messages.pop()
@@ -229,7 +230,7 @@ func (s *sender) settle() {
 	}
 }
 
-// next returns what the client was not told yet; 0: nothing.
+// next returns the sequence number to acknowledge to the client, or 0 if there is nothing new.
 func (s *sender) next() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,7 +241,7 @@ func (s *sender) next() uint64 {
 	return s.told
 }
 
-// close ends the sender. What one that has finished has sent still goes to other nodes.
+// close ends the sender. If the subtask has finished, frames that it has sent are still delivered to other nodes.
 func (s *sender) close() (hasFinished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -262,7 +263,7 @@ func (s *sender) counters() Counters {
 	return c
 }
 
-// leave lets the links go, if nothing is left to send. The caller holds mu.
+// leave releases the links if nothing is left to send. The caller holds mu.
 func (s *sender) leave() bool {
 	if s.finished && !s.gone {
 		for _, c := range s.channels {
@@ -275,7 +276,7 @@ func (s *sender) leave() bool {
 	return true
 }
 
-// giveUp lets the links go. The caller holds mu.
+// giveUp releases the links unconditionally. The caller holds mu.
 func (s *sender) giveUp() {
 	if s.gone {
 		return
@@ -303,7 +304,7 @@ func (c *channel) take() (f *frame, more bool) {
 	return f, c.sent < c.open.len()
 }
 
-// again makes everything without an answer go again, on a new stream.
+// again marks all unacknowledged frames for resending on a new stream.
 func (c *channel) again() {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()

@@ -7,14 +7,14 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
-// replies are the answers for the senders of another node.
+// replies collects the acknowledgements for the senders on another node.
 type replies struct {
 	mu   sync.Mutex
 	due  map[way]uint64
 	wake chan struct{}
 }
 
-// answer implements answerer. Of several answers for a sender the newest goes.
+// answer implements answerer. Only the newest acknowledgement for each sender is sent.
 func (r *replies) answer(w way, through uint64) {
 	r.mu.Lock()
 	r.due[w] = max(r.due[w], through)
@@ -49,7 +49,7 @@ func (x *Exchange) Serve(s internalv1.PeerService_ExchangeServer) error {
 		}
 		f := frameOf(m)
 		if f == nil {
-			continue // a gap that the next frame shows
+			continue // the next frame reveals the gap
 		}
 		w := way{m.Epoch, m.Sender, m.Target}
 		if through := x.deliver(w, f, origin{to: r, order: order}); through > 0 {
@@ -72,7 +72,7 @@ func (r *replies) send(ctx context.Context, s internalv1.PeerService_ExchangeSer
 		r.mu.Unlock()
 		for w, through := range due {
 			if s.Send(&internalv1.ExchangeAnswer{Epoch: w.epoch, Sender: w.sender, Target: w.target, Through: through}) != nil {
-				return // the client opens another one
+				return // the other node opens a new stream
 			}
 		}
 	}

@@ -17,7 +17,7 @@ const maxBatchBytes = link.MaxMessageBytes - 256
 // toAll is the target of a record that goes to every subtask. Parallelism is below it.
 const toAll = 1<<16 - 1
 
-// outgoing is an edge as its sender sees it.
+// outgoing is the sender's side of an edge.
 type outgoing struct {
 	coordinator.EdgeView
 	index    int        // of the sender
@@ -26,16 +26,16 @@ type outgoing struct {
 	ofGroup []uint16
 	// turn is the target of the next record, for REBALANCE.
 	turn int
-	// targets and parts are used again for each batch.
+	// targets and parts are reused for each batch.
 	targets []uint16
 	parts   []part
 }
 
-// part is what a target gets of a batch.
+// part is one target's share of a batch.
 type part struct {
 	records, keys, values int // that it gets
 	batch                 *holdfastv1.OutputBatch
-	// What is copied into the batch.
+	// How many records, key bytes and value bytes have been copied into the batch.
 	record, key, value int
 }
 
@@ -52,8 +52,8 @@ func newOutgoing(e coordinator.EdgeView, index uint32) *outgoing {
 	return o
 }
 
-// split gives each target its records, in their order. The result is by the index of the target, with nil for those that get
-// nothing, and stays until the next call. A target that gets all records gets the batch itself.
+// split distributes the records of a batch to their targets, in order. The result is indexed by target, has nil for targets that
+// get nothing, and is valid until the next call. A target that gets all records gets the batch itself.
 func (o *outgoing) split(b *holdfastv1.OutputBatch) ([]part, *holdfastv1.Error) {
 	clear(o.parts)
 	if e := o.check(b); e != nil {
@@ -84,7 +84,7 @@ func (o *outgoing) split(b *holdfastv1.OutputBatch) ([]part, *holdfastv1.Error) 
 	return o.parts, nil
 }
 
-// check refuses columns that do not fit together.
+// check refuses a batch whose columns are inconsistent.
 func (o *outgoing) check(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	n := len(b.GetKeyLengths())
 	switch {
@@ -106,7 +106,7 @@ func (o *outgoing) violation(rule, what string) *holdfastv1.Error {
 	return failure.Violation(rule, fmt.Sprintf("SinkOutput for edge %d, from %s to %s: %s", o.ID, o.FromUID, o.OperatorUID, what))
 }
 
-// sum adds up a column of lengths plus one.
+// sum returns the total bytes in a column of lengths, each stored plus one.
 func sum(lengths []uint32) (n uint64) {
 	for _, l := range lengths {
 		n += uint64(l)
@@ -117,7 +117,7 @@ func sum(lengths []uint32) (n uint64) {
 	return n
 }
 
-// bytesOf returns the bytes of a record that has a length plus one.
+// bytesOf converts a length that is stored plus one to a number of bytes.
 func bytesOf(length uint32) int {
 	if length == 0 {
 		return 0
@@ -171,7 +171,7 @@ func (p *part) count(key, value int) {
 	p.values += value
 }
 
-// copy gives each target columns of its own: none keeps what others have processed in memory.
+// copy gives each target its own columns, so that a slow target does not keep the records of other targets in memory.
 func (o *outgoing) copy(b *holdfastv1.OutputBatch) {
 	for i := range o.parts {
 		if p := &o.parts[i]; p.records > 0 {
@@ -208,7 +208,7 @@ func (p *part) put(b *holdfastv1.OutputBatch, i int, key, value []byte) {
 	p.value += copy(to.Values[p.value:], value)
 }
 
-// newBatch has columns of a size, in three pieces of memory.
+// newBatch allocates a batch of the given size, in three allocations.
 func newBatch(records, keys, values int) *holdfastv1.OutputBatch {
 	lengths, packed := make([]uint32, 2*records), make([]byte, keys+values)
 	return &holdfastv1.OutputBatch{
@@ -217,7 +217,7 @@ func newBatch(records, keys, values int) *holdfastv1.OutputBatch {
 	}
 }
 
-// pieces cuts a batch that is larger than a message into ones that fit.
+// pieces splits a batch that exceeds the message limit into batches that fit.
 func (o *outgoing) pieces(b *holdfastv1.OutputBatch, limit int) ([]*holdfastv1.OutputBatch, *holdfastv1.Error) {
 	size := wireBytes(b, limit)
 	n := len(b.KeyLengths)

@@ -9,20 +9,21 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// queueTime is how far event time has come for what a queue gives to its client (rule X13). The queue's mu guards it.
+// queueTime tracks the event time of the input that a queue gives to its client (rule X13). The queue's mu guards it.
 type queueTime struct {
-	// least is over all senders, by inlet.index. One that is at its end stays, with the end of time.
+	// least is the minimum over all senders, by inlet.index. A sender that has ended stays in it, at the end of time.
 	least *watermark.Least
-	// told is the newest watermark that the client was given, and marks counts them. It has passed on the first passed of them.
+	// told is the newest watermark sent to the client. marks counts the watermarks sent, and passed counts those that the client
+	// has passed on.
 	told          watermark.Mark
 	marks, passed uint64
-	// done is the newest one that was passed on and is behind everything that was processed.
+	// done is the newest watermark that the client has passed on and before which all records are processed.
 	done watermark.Mark
 	// endsLoading is the number of the watermark that has told the client that its tables are read, or 0.
 	endsLoading uint64
 }
 
-// newQueueTime makes one for the senders of an assignment, in the order of their inlets.
+// newQueueTime returns a queueTime for the senders of an assignment, in the order of their inlets.
 func newQueueTime(a *Assignment, inlets []*inlet) *queueTime {
 	inputs := map[uint64]watermark.Input{}
 	for _, e := range a.Inputs {
@@ -55,7 +56,7 @@ func roleOf(e coordinator.EdgeView) watermark.Role {
 	}
 }
 
-// come takes how far time has come for what a sender put out after this.
+// come records a sender's watermark.
 func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	if t == nil {
 		return
@@ -66,20 +67,21 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	t.least.Set(in.index, m)
 }
 
-// due reports whether the client is to be given a watermark. One is on its way at a time, unless something else follows: that has to
-// stand behind it.
+// due reports whether a watermark should be sent to the client. Only one is outstanding at a time, unless another input follows,
+// which must come after the watermark.
 func (t *queueTime) due(follows bool) bool {
 	return t != nil && t.least.Mark() != t.told && (follows || t.marks == t.passed)
 }
 
-// tell returns the next watermark for the client. What comes after it counts as processed when it is passed on. The caller holds mu.
+// tell returns the next watermark for the client. Barriers after it take effect once the client has passed it on. The caller holds
+// mu.
 func (q *queue) tell() watermark.Mark {
 	t := q.time
 	wasLoading := t.told.Loading
 	t.told = t.least.Mark()
 	t.marks++
 	if wasLoading && !t.told.Loading {
-		// Time stands until the values that have waited for the table are joined (rule T7).
+		// The watermark does not advance until the values that waited for the table are joined (rule T7).
 		t.told, t.endsLoading = t.done, t.marks
 		t.told.Loading = false
 	}
@@ -87,7 +89,7 @@ func (q *queue) tell() watermark.Mark {
 	return t.told
 }
 
-// timePassed takes that the client has done what was due by the next one of its watermarks.
+// timePassed records that the client has fired the timers of its oldest outstanding watermark.
 func (q *queue) timePassed() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -99,7 +101,7 @@ func (q *queue) timePassed() {
 	q.port.wake()
 }
 
-// Passed on by the client: everybody behind is told, in the place that it has among what was put out.
+// watermark sends a watermark that the client has passed on to all targets, in order with the output.
 func (s *sender) watermark(m watermark.Mark) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +139,8 @@ func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 	return p.in.timeAt(inputSeq)
 }
 
-// timeAt leaves out the end of time: a job that begins with this has records. The caller holds mu.
+// timeAt implements TimeAt. It never returns the end of time, because a job restored from the checkpoint has more records. The
+// caller holds mu.
 func (q *queue) timeAt(seq uint64) watermark.Mark {
 	at := q.time.done
 	if q.time.passed < q.time.endsLoading {

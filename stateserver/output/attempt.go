@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	// defaultSpoolBytes is the bound where nothing is set.
+	// defaultSpoolBytes is the default size limit of a spool.
 	defaultSpoolBytes = 64 << 20
-	// outputQueueBytes is what may wait for the disk before the stream is not read any
-	// more. The window of the client is smaller but for what one record emits.
+	// outputQueueBytes is how much output may wait for the disk before the host stops reading the stream. The client's window is
+	// smaller, unless a single record emits more.
 	outputQueueBytes = 32 << 20
-	// outputTick is how often an attempt that holds answers back looks again.
+	// outputTick is how often an attempt that withholds acknowledgements checks for room.
 	outputTick = time.Second
 )
 
@@ -42,15 +42,15 @@ type Attempt struct {
 	spool *spool.Spool
 	ctx   context.Context // ends when the stream no longer has the attempt
 	ended chan struct{}   // the goroutine is done
-	// Of the goroutine: output_seq in the spool, and of the newest SinkAck; broken once
-	// the attempt was failed.
+	// These fields belong to the goroutine. written is the newest output_seq in the spool, and told is that of the newest SinkAck.
+	// broken is set once the attempt has failed.
 	written, told uint64
 	broken        bool
-	// cutTime is the data time at the newest cut, which is for the checkpoint cut.
+	// cut is the newest checkpoint that was cut, and cutTime is the data time at that cut.
 	cut     uint64
 	cutTime *int64
 
-	full atomic.Bool  // more than half of what it may have
+	full atomic.Bool  // the spool is more than half full
 	size atomic.Int64 // of the spool
 
 	uploads jobfiles.Uploads
@@ -59,7 +59,7 @@ type Attempt struct {
 	tasks   []func()
 	waiting int // bytes of the batches in tasks
 	wake    chan struct{}
-	room    chan struct{} // sent to when waiting went down
+	room    chan struct{} // signalled when waiting decreases
 }
 
 // Begin starts the output of an attempt with an empty spool, and runs it until ctx ends. The caller sets the exported fields of o.
@@ -72,7 +72,7 @@ func (p *Spools) Begin(ctx context.Context, o *Attempt) {
 	p.node.Go(o.run)
 }
 
-// newSpool returns an empty one: no two attempts have the same directory.
+// newSpool returns an empty spool in a directory that no other attempt uses.
 func (o *Attempt) newSpool() *spool.Spool {
 	return spool.New(filepath.Join(o.spools.dir, fmt.Sprintf("%d-%d", o.Subtask, o.Token)), len(o.Sinks))
 }
@@ -106,7 +106,7 @@ func (o *Attempt) run() {
 	}
 }
 
-// take takes what waits.
+// take removes and returns the queued tasks.
 func (o *Attempt) take() []func() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -115,7 +115,7 @@ func (o *Attempt) take() []func() {
 	return tasks
 }
 
-// submit queues something to do. bytes is what it holds of the stream until it is done.
+// submit queues a task. bytes is the size of the output that the task holds until it has run.
 func (o *Attempt) submit(bytes int, do func()) {
 	o.mu.Lock()
 	o.waiting += bytes
@@ -130,7 +130,7 @@ func (o *Attempt) submit(bytes int, do func()) {
 	o.nudge()
 }
 
-// nudge makes the goroutine look whether it can answer now.
+// nudge wakes the goroutine to check whether it can acknowledge output now.
 func (o *Attempt) nudge() { poke(o.wake) }
 
 func poke(c chan struct{}) {
@@ -195,7 +195,7 @@ func (o *Attempt) Completed(checkpoint uint64) {
 		o.uploads.End() // it reads what goes now
 		cut, err := o.spool.Completed(checkpoint)
 		if err == nil && !cut {
-			// What it has would be published twice.
+			// The checkpoint's output would be published twice.
 			err = fmt.Errorf("checkpoint %d is completed, but its cut is not known", checkpoint)
 		}
 		if err != nil && !o.broken {
@@ -207,7 +207,7 @@ func (o *Attempt) Completed(checkpoint uint64) {
 
 func (o *Attempt) measure() { o.size.Store(o.spool.Size()) }
 
-// answer tells the client how far the spool has its output, unless that is full.
+// answer acknowledges the spooled output to the client, unless the spool is full.
 func (o *Attempt) answer() {
 	size, limit, held := o.spool.Size(), o.spools.limit, false
 	if b := o.bounds(); !b.Files {
@@ -225,7 +225,7 @@ func (o *Attempt) answer() {
 	o.Acked(o.told)
 }
 
-// fail ends the attempt: nothing of it is lost, since nothing of it was published.
+// fail ends the attempt. No output is lost, because none of it has been published.
 func (o *Attempt) fail(e *holdfastv1.Error) {
 	o.broken = true
 	o.log.Error("the output of an attempt cannot be kept", "err", e.Message)
@@ -237,7 +237,7 @@ func spoolError(err error) *holdfastv1.Error {
 		"the host cannot keep the output of the attempt: "+err.Error()+"; look at the disk of state.directory")
 }
 
-// bounds returns what the log has room for.
+// bounds returns the limits on the output that the subtask may put into the log.
 func (o *Attempt) bounds() (b coordinator.OutputBounds) {
 	o.spools.node.Read(func(view *coordinator.View, _ *keyed.Store) { b = view.OutputBoundsOf(o.Subtask) })
 	return b

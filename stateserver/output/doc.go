@@ -1,4 +1,3 @@
-// Package output has what subtasks put out for sinks of the guarantee EXACTLY_ONCE: the spool of each attempt on this
-// host, its units on their way into a checkpoint, and the publishers that put the units of completed checkpoints into
-// Kafka. docs/exactly-once.md has the rules.
+// Package output handles the output of EXACTLY_ONCE sinks. It spools each attempt's output on this host, uploads it as units of a
+// checkpoint, and runs the publishers that commit the units of completed checkpoints. docs/exactly-once.md has the rules.
 package output

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// publishMetrics are what the publishers of a node count.
+// publishMetrics holds the metrics of a node's publishers.
 type publishMetrics struct {
 	units, records, bytes, fenced prometheus.Counter
 	seconds                       prometheus.Histogram

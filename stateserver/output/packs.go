@@ -87,7 +87,7 @@ func (w *publication) pack(ctx context.Context, entries []*holdfastv1.OutputUnit
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Abort() }() // what is left is collected by age
+	defer func() { _ = file.Abort() }() // leftovers are collected as orphans
 	pack, err := writePack(ctx, bufio.NewWriterSize(file, 256<<10), from, entries)
 	if err != nil {
 		return err

@@ -33,9 +33,9 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 // in the first of before, and a new sink gets Kafka's default. takes is set if the client follows this setting. The warnings name the sinks
 // that keep a partitioner other than the default.
 //
-// A job of an earlier release has no such property: the clients of that time wrote by librdkafka's default, and the
-// hosts, for the guarantee EXACTLY_ONCE, by Kafka's. The property stays absent where that says the same, so that
-// processes of such a job still find it.
+// Jobs of earlier releases lack this property: their clients used librdkafka's default, and their hosts used Kafka's default for
+// EXACTLY_ONCE. The property stays absent where that gives the same partitioner, so that the processes of such a job can still join
+// it.
 func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf) (warnings []string) {
 	for _, o := range spec.Operators {
 		k := o.Sink
@@ -72,7 +72,7 @@ func firstSink(uid string, before []SinksOf) *holdfastv1.SinkSpec {
 	return nil
 }
 
-// partitionerOf returns the one by which a sink of a job writes; "" if there is no sink.
+// partitionerOf returns the name of the partitioner that a sink uses, or "" if there is no sink.
 func partitionerOf(k *holdfastv1.SinkSpec) string {
 	switch {
 	case k == nil:

@@ -36,7 +36,7 @@ func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []strin
 	return warnings, nil
 }
 
-// CheckSink is [CheckProperties] of one sink of the guarantee EXACTLY_ONCE.
+// CheckSink is like [CheckProperties] for a single EXACTLY_ONCE sink.
 func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err error) {
 	if !coordinator.Gathered(k) {
 		without, err = kafka.CheckProperties(connector.WithoutPolicy(k.Properties))
@@ -57,7 +57,7 @@ func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err er
 	return without, joined(problems)
 }
 
-// joined is one line of all errors.
+// joined combines errors into one error with a single-line message.
 func joined(all []error) error {
 	var texts []string
 	for _, err := range all {

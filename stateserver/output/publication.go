@@ -27,12 +27,12 @@ type publication struct {
 	spec   *holdfastv1.SinkSpec
 	log    *slog.Logger
 	cancel context.CancelFunc
-	// troubled: the last that was recorded is a problem.
+	// troubled is set if the last thing recorded was a problem.
 	troubled atomic.Bool
 
 	// These belong to the publisher's goroutine.
 	units *unitStore
-	// readers has a place for each unit that is being read for the same target.
+	// readers is a semaphore that limits how many units are read at once for the same target.
 	readers           chan struct{}
 	rejected, dropped uint64
 
@@ -42,14 +42,14 @@ type publication struct {
 	seen    map[uint64]time.Time // when this process first saw a unit
 }
 
-// sequenceMark is what of a publication a publisher waits for.
+// sequenceMark holds the fields of a publication whose changes wake a publisher.
 type sequenceMark struct {
 	first, newest, published, resolved   uint64
 	units                                int
 	opened, hasResolved, problem, urgent bool
 }
 
-// saw takes what the log says now.
+// saw updates the publication from the current state of the log.
 func (w *publication) saw(d coordinator.Publication) {
 	m := sequenceMark{published: d.Published, units: len(d.Units), opened: d.Opened, problem: d.Problem != nil, newest: d.Newest, urgent: d.Urgent}
 	if len(d.Units) > 0 {
@@ -165,7 +165,7 @@ func (w *publication) Count(rejected, dropped uint64) {
 	w.rejected, w.dropped = w.rejected+rejected, w.dropped+dropped
 }
 
-// record proposes what was found or done, and waits until this node shows it.
+// record proposes a publisher's report, and waits until this node has applied it.
 func (w *publication) record(ctx context.Context, r *internalv1.RecordSink) error {
 	r.JobId, r.SinkId, r.Token, r.TimeMs = w.key.job, w.key.sink, w.key.token, w.p.node.Now().UnixMilli()
 	_, index, e := w.p.node.Do(ctx, &internalv1.Command{Command: &internalv1.Command_RecordSink{RecordSink: r}})

@@ -25,15 +25,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// The publishers of a node commit what the state machine says is to be published
-// by this process (rules E7 to E14 of docs/exactly-once.md). They keep nothing: another
-// node continues where the log and the markers are.
+// A node's publishers commit the output that the state machine assigns to this process (rules E7 to E14 of docs/exactly-once.md).
+// They keep no state of their own, so another node can continue from the log and the markers.
 
 const (
-	// publishTick is how often the publishers are compared with the log at least.
+	// publishTick is the longest interval between two comparisons of the publishers with the log.
 	publishTick = time.Second
-	// publishPause is what a publisher waits that cannot begin, and how often one that
-	// has a problem looks whether its properties have changed.
+	// publishPause is how long a publisher waits after it failed to start. It is also how often a publisher with a problem checks
+	// whether its properties have changed.
 	publishPause = 5 * time.Second
 	// openUnits is how many units are read at a time for one Kafka cluster, database or directory.
 	openUnits = 8
@@ -51,7 +50,7 @@ type Publishers struct {
 	node        Node
 	directories *jobfiles.Directories
 	log         *slog.Logger
-	// incarnation is that of this process, to which the log gives sinks.
+	// incarnation identifies this process, to which the log assigns sinks.
 	incarnation string
 	metrics     *publishMetrics
 	publish     PublishFunc
@@ -105,7 +104,7 @@ func (p *Publishers) Run(ctx context.Context) {
 	}
 }
 
-// step begins what is new, ends what is over, and tells the others what has changed.
+// step starts publishers for new assignments, stops those whose assignment has ended, and notifies the others of changes.
 func (p *Publishers) step(ctx context.Context) {
 	var due []coordinator.Publication
 	p.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -126,7 +125,7 @@ func (p *Publishers) step(ctx context.Context) {
 	for k, w := range over {
 		delete(p.running, k)
 		w.cancel()
-		w.notify() // it may look before its context ends
+		w.notify() // the publisher may check before its context ends
 	}
 }
 
@@ -161,7 +160,7 @@ func (p *Publishers) Usage() (units, bytes, problems int) {
 	return units, bytes, problems
 }
 
-// run publishes until the assignment has ended, again whenever the properties have changed.
+// run publishes until the assignment ends. It reconnects whenever the properties change.
 func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 	place := coordinator.MarkerPlace(d.Spec)
 	if traits.OfSink(d.Spec).GetInProgram() {
@@ -175,7 +174,7 @@ func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
-			return // it is over; step forgets it
+			return // the assignment has ended, and step forgets it
 		case errors.Is(err, errPropertiesChanged):
 			w.log.Info("the properties of a sink have changed; connecting again")
 			continue
@@ -190,7 +189,7 @@ func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 	}
 }
 
-// errPropertiesChanged ends a connection whose secrets are not what they were.
+// errPropertiesChanged ends a connection whose secrets have changed.
 var errPropertiesChanged = errors.New("the properties have changed")
 
 // storage opens a directory of the checkpoint storage.
@@ -286,8 +285,8 @@ func (w *publication) backlogs() (all []connector.Backlog) {
 	return all
 }
 
-// watchProperties ends the connection of a sink that has a problem once its properties are
-// others: a secret may have been replaced.
+// watchProperties ends the connection of a sink with a problem once its resolved properties change, because a secret may have been
+// replaced.
 func (w *publication) watchProperties(ctx context.Context, key string, changed func(error)) {
 	tick := time.NewTicker(publishPause)
 	defer tick.Stop()
@@ -307,7 +306,7 @@ func (w *publication) watchProperties(ctx context.Context, key string, changed f
 	}
 }
 
-// cannotBegin tells people why nothing is published, once as long as it is the same.
+// cannotBegin reports why the publisher cannot start. It does not repeat an unchanged reason.
 func (w *publication) cannotBegin(ctx context.Context, err error) {
 	e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "node "+w.p.node.Name()+" cannot connect: "+err.Error(), "sink", w.key.sink)
 	if d, ok := w.read(); !ok || proto.Equal(d.Problem, failure.Clip(e)) {

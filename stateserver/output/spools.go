@@ -22,7 +22,8 @@ import (
 type Node interface {
 	ID() string
 	Name() string
-	// Read, Watch and WaitApplied are of what the log has made here so far; ReadIndex is how far the log is committed.
+	// Read, Watch and WaitApplied concern the state that this node has applied so far. ReadIndex returns the commit index of the
+	// log.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Watch(jobID string) (changes <-chan struct{}, cancel func())
 	WaitApplied(ctx context.Context, index uint64) error
@@ -35,11 +36,13 @@ type Node interface {
 
 // SpoolConfig sets the directory and the size limits of spools.
 type SpoolConfig struct {
-	// StateDir is the directory for working state. No state backend there can have a name with a dot.
+	// StateDir is the directory for working state. Spools use a subdirectory with a dot in its name, which no state backend can
+	// have.
 	StateDir string
-	// Bytes is what a subtask may have in its spool. 0: 64 MiB.
+	// Bytes limits the size of a subtask's spool. 0 means 64 MiB.
 	Bytes int64
-	// Changed is called when a spool has become half full, or no longer is: the leader begins a checkpoint early.
+	// Changed is called when a spool crosses half of its limit in either direction. A half-full spool makes the leader begin a
+	// checkpoint early.
 	Changed func()
 	// Disk is asked for room before each write; it may be nil.
 	Disk *diskspace.Guard

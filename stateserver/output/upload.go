@@ -51,8 +51,7 @@ func (o *Attempt) pendingID() (id uint64) {
 	return id
 }
 
-// write makes the units durable, one for each sink, again while the storage does not
-// answer.
+// write stores one unit for each sink durably. It retries while the storage does not answer.
 func (o *Attempt) write(ctx context.Context, checkpoint uint64, units []spool.Unit) ([]*internalv1.SinkOutputHandle, error) {
 	b := o.bounds()
 	files, err := o.spools.directories.Files(ctx, o.DirectoryID, o.Subtask, o.Config, o.Token, checkpoint)
@@ -106,11 +105,11 @@ func (o *Attempt) writeUnit(ctx context.Context, files *jobfiles.Files, sink *ho
 	return h, nil
 }
 
-// cannotWrite gives up a checkpoint whose output cannot be written. What the spool itself
-// does not give back, or what no later checkpoint could hold either, ends the attempt.
+// cannotWrite aborts a checkpoint whose output cannot be written. It ends the attempt if the spool itself is unreadable, or if no
+// later checkpoint could hold the output either.
 func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error) {
 	if ctx.Err() != nil {
-		return // it is decided, or the attempt is over
+		return // the checkpoint is decided, or the attempt has ended
 	}
 	o.log.Warn("the output of a checkpoint could not be written", "checkpoint", checkpoint, "err", err)
 	var s *storage.Error
@@ -128,10 +127,10 @@ func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error)
 	}
 }
 
-// errOutputRefused is an ack of output that the log does not take.
+// errOutputRefused means that the log refused an ack of output.
 var errOutputRefused = errors.New("the ack of the output was refused")
 
-// ackWritten proposes what was written, in as many parts as it needs.
+// ackWritten proposes the ack of the written units, in as many parts as needed.
 func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, dataTime *int64, outputs []*internalv1.SinkOutputHandle) {
 	for i, p := range splitOutputs(outputs) {
 		for _, x := range p.outputs {
@@ -155,13 +154,13 @@ func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, dataTime *i
 	crashpoint.Hit(crashpoint.OutputAcked)
 }
 
-// outputPart is what one AckOutput has.
+// outputPart is the content of one AckOutput.
 type outputPart struct {
 	outputs []*internalv1.SinkOutputHandle
 	last    bool
 }
 
-// splitOutputs deals units out to as many commands as they need, as jobfiles.SplitHandles does.
+// splitOutputs distributes units over as many commands as they need, like jobfiles.SplitHandles.
 func splitOutputs(outputs []*internalv1.SinkOutputHandle) []outputPart {
 	records := map[string]uint64{}
 	var contents []*holdfastv1.StateHandle

@@ -14,8 +14,7 @@ type Opener interface {
 	Open(ctx context.Context, u Unit) (io.ReadCloser, error)
 }
 
-// contentsError is a unit whose contents cannot be read, or are not those that were
-// acknowledged.
+// contentsError reports a unit whose contents cannot be read, or differ from those that were acknowledged.
 type contentsError struct {
 	unit    uint64
 	damaged bool
@@ -28,7 +27,7 @@ func (e *contentsError) Error() string {
 
 func (e *contentsError) Unwrap() error { return e.err }
 
-// Copy writes the contents of a unit to w, and then fails if they are not what the checkpoint recorded.
+// Copy writes the contents of a unit to w, and then fails if they differ from what the checkpoint recorded.
 func Copy(ctx context.Context, w io.Writer, from Opener, u Unit) error {
 	return readChecked(ctx, from, u, func(r io.Reader) error {
 		if _, err := io.Copy(w, r); err != nil {

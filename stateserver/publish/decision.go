@@ -7,21 +7,21 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// deed is what is to be done next.
+// deed is the next action of a publisher.
 type deed int
 
 const (
-	// rest: everything that may be published is.
+	// rest means that all available output is published.
 	rest deed = iota
-	// confirm: the sequence has to be asked for again, with what the leader has applied.
+	// confirm reads the sequence again, as the leader has applied it.
 	confirm
-	// ask: a person decides.
+	// ask reports a problem that the user must decide.
 	ask
-	// publish units, under the marker, in one transaction.
+	// publishUnits publishes units and their marker in one transaction.
 	publishUnits
 	// mark writes the marker alone.
 	mark
-	// recordOpened, recordPublished and recordClosed propose what was found.
+	// recordOpened, recordPublished and recordClosed record in the log what the marker shows.
 	recordOpened
 	recordPublished
 	recordClosed
@@ -34,9 +34,8 @@ type decision struct {
 	problem *holdfastv1.Error
 }
 
-// decide says what follows from the marker and from what the log knows. Confirmed: the
-// leader was asked after the marker was read. It never guesses
-// (E10, E13).
+// decide chooses the next action from the marker and the log's sequence. confirmed is set if the leader was asked after the marker
+// was read. It never guesses (E10, E13).
 func decide(id string, s Sequence, f Found, confirmed bool) decision {
 	d, why := judge(s, f, confirmed)
 	if d.deed == recordClosed {
@@ -98,8 +97,8 @@ func missing(s Sequence, f Found) string {
 	return fmt.Sprintf("the target is missing the output of checkpoints %d to %d, which was published; %s", f.Marker.N+1, s.Published, cause)
 }
 
-// anotherSequence reports whether a marker is of other units than those that are known up to it,
-// although their ids may be the same: the cluster was made anew from a backup (E10).
+// anotherSequence reports whether a marker belongs to other units than the known ones, even if their ids are equal. That happens
+// when a cluster is restored from a backup (E10).
 func anotherSequence(s Sequence, m Marker) bool {
 	if m.Hash == nil {
 		return false
@@ -111,7 +110,7 @@ func anotherSequence(s Sequence, m Marker) bool {
 	return m.N == s.Published && known != nil && !bytes.Equal(m.Hash, known)
 }
 
-// follow goes on behind a marker (E10).
+// follow chooses the next action after a marker (E10).
 func follow(s Sequence, m Marker) (decision, string) {
 	if m.N != s.Published {
 		if _, ok := s.unit(m.N); !ok {
@@ -122,7 +121,7 @@ func follow(s Sequence, m Marker) (decision, string) {
 	switch {
 	case !s.Opened:
 		return decision{deed: recordOpened}, ""
-	case s.Resolved != nil: // the answer is in the marker, and is not to count again
+	case s.Resolved != nil: // the marker already has the user's answer, which must not apply twice
 		return decision{deed: recordPublished, marker: m}, ""
 	case len(s.Units) > 0 && s.Units[0].Prev != m.N:
 		return decision{deed: ask}, fmt.Sprintf("the marker says %d, but the unit after it is missing: the next one follows %d", m.N, s.Units[0].Prev)
@@ -142,8 +141,8 @@ func finished(s Sequence, m Marker) decision {
 	return decision{deed: recordPublished, marker: m}
 }
 
-// closed is for who reads a marker that closes the sink (E15). Of a job that goes on the
-// log refuses to hear of it.
+// closed chooses the action for a marker that closes the sink (E15). The log refuses to record that for a job that is still
+// running.
 func closed(s Sequence, m Marker) (decision, string) {
 	why := fmt.Sprintf("a restore of another job has closed the sink at %d, and what came later is abandoned", m.N)
 	if s.Border > m.N || s.Border > 0 && anotherSequence(s, m) {
@@ -152,9 +151,8 @@ func closed(s Sequence, m Marker) (decision, string) {
 	return decision{deed: recordClosed}, why
 }
 
-// lost returns the case without any marker (E13). It is judged by what the leader knows after the
-// epoch was taken: what was committed before is in that, and not in what this node happens to
-// have applied.
+// lost chooses the action when there is no marker (E13). It relies on the leader's state after the epoch was taken, which includes
+// all earlier commits, and not on the state that this node happens to have applied.
 func lost(s Sequence, confirmed bool) (decision, string) {
 	if !confirmed {
 		return decision{deed: confirm}, ""
@@ -172,7 +170,7 @@ func lost(s Sequence, confirmed bool) (decision, string) {
 	return decision{deed: ask}, fmt.Sprintf("its marker is gone (the offset of the group expired or was deleted), so nobody can know whether the output of checkpoint %d is in the topics", s.Units[0].ID)
 }
 
-// answered returns the marker that a person has asked for. A closed sink stays closed.
+// answered returns the marker that the user has asked for. A closed sink stays closed.
 func answered(s Sequence, f Found) (Marker, bool) {
 	if s.Resolved == nil || f.Marker != nil && f.Marker.Closed {
 		return Marker{}, false
@@ -183,6 +181,5 @@ func answered(s Sequence, f Found) (Marker, bool) {
 	return Marker{N: s.Published, Hash: s.PublishedHash}, *s.Resolved == s.Published
 }
 
-// beginsAnew reports whether a sink without a marker never had one (E13). One that was taken over
-// is opened, too, where nobody can know.
+// beginsAnew reports whether a sink without a marker never had one (E13). A taken-over sink counts as opened if that is unknown.
 func beginsAnew(s Sequence) bool { return !s.Opened && s.Published == 0 }

@@ -6,11 +6,10 @@ import (
 	"fmt"
 )
 
-// markerFormat is the only one there is.
+// markerFormat is the version of the marker's format. There is only one.
 const markerFormat = 1
 
-// maxMetadata is what brokers take (offset.metadata.max.bytes), where nobody has changed
-// it.
+// maxMetadata is the brokers' default limit on offset metadata (offset.metadata.max.bytes).
 const maxMetadata = 4096
 
 // Marker names the newest unit of a sink that its target has. It is committed together with that unit.

@@ -47,7 +47,7 @@ type Batch struct {
 	// Discarded are the unit's records that must not be published.
 	Discarded []uint64
 
-	index uint64 // of the first record in the whole output
+	index uint64 // the index of the first record in the whole output
 }
 
 // Row is one record. A null key or value is nil. Its bytes stay valid, but keep their whole batch in memory.

@@ -24,7 +24,7 @@ type Problem struct {
 func (p *Problem) Error() string { return p.Message }
 func (p *Problem) Unwrap() error { return p.Err }
 
-// Problemf returns a problem that a person has to fix.
+// Problemf returns a problem that the user has to fix.
 func Problemf(format string, args ...any) *Problem {
 	return &Problem{Message: fmt.Sprintf(format, args...)}
 }
@@ -37,7 +37,8 @@ func Misfit(target, format string, args ...any) *Problem {
 	return p
 }
 
-// explain converts the error of a round into the sink's problem. A lasting problem needs a person, and has the outcome FINAL.
+// explain converts the error of a round into the sink's problem. A lasting problem needs the user's attention, and has the outcome
+// FINAL.
 func explain(id string, err error) (e *holdfastv1.Error, lasting bool) {
 	e = &holdfastv1.Error{
 		Reason: holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, Message: err.Error(), Metadata: map[string]string{"sink": id},
@@ -73,7 +74,7 @@ func unitOf(err error) uint64 {
 	return 0
 }
 
-// uncertain returns the problem that a person decides (E10, E13).
+// uncertain returns the problem of a lost or unexpected marker, which the user must decide (E10, E13).
 func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	e := &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST,
@@ -97,12 +98,12 @@ func closedElsewhere(id, why string) *holdfastv1.Error {
 	}
 }
 
-// asks reports whether a problem is one that only a person's answer ends.
+// asks reports whether only the user's decision can end a problem.
 func asks(e *holdfastv1.Error) bool {
 	return e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }
 
-// sameProblem reports whether a person would read the same.
+// sameProblem reports whether two problems would read the same to the user.
 func sameProblem(a, b *holdfastv1.Error) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil

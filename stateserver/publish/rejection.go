@@ -10,7 +10,8 @@ import (
 // Policy says what happens to a row that a target rejects (rule K8). The zero value stops the sink.
 type Policy struct {
 	Action holdfastv1.RecordErrorAction
-	// InARow is how many consecutive rows may be rejected (0: any number), and Share is the share of a minute's rows that may be.
+	// InARow is how many consecutive rows may be rejected; 0 means any number. Share is the share of a minute's rows that may be
+	// rejected.
 	InARow uint64
 	Share  float64
 }

@@ -221,7 +221,7 @@ func (p *publisher) recordClosed(ctx context.Context, s Sequence, problem *holdf
 	return &askError{problem, s}
 }
 
-// askError ends a round with a question.
+// askError ends a round with a problem that the user must decide.
 type askError struct {
 	problem  *holdfastv1.Error
 	sequence Sequence

@@ -13,13 +13,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// How long a publisher waits after failures, and until it looks again by itself where it
-// has told a person what to mend.
+// These constants say how long a publisher waits after failures, and how soon it retries after reporting a problem to the user.
 const (
 	firstWait   = 20 * time.Millisecond
 	longestWait = 10 * time.Second
 	lookAgain   = time.Minute
-	// patient is how long rounds may fail before what may heal by itself is a problem.
+	// patient is how long rounds may fail before a transient failure is reported as a problem.
 	patient = 3 * time.Second
 )
 
@@ -39,7 +38,7 @@ func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, l
 	}
 }
 
-// errOver: the assignment is over.
+// errOver means that the assignment has ended.
 var errOver = errors.New("the assignment is over")
 
 // publisher is one call of Run.
@@ -50,14 +49,13 @@ type publisher struct {
 	tolerance tolerance
 	log       *slog.Logger
 	wait      *backoff.Backoff
-	// failures in a row, and when the first of them was.
+	// The number of consecutive failures, and the time of the first.
 	failures int
 	failing  time.Time
-	// answered: this assignment has recorded a problem, or that there is none.
+	// answered is set once this assignment has recorded a problem, or the absence of one.
 	answered bool
 	problem  *holdfastv1.Error
-	// untold: the log may have another problem than this one, since recording one failed, or
-	// since what was published may have ended it.
+	// untold is set if the log's problem may differ from this one, because recording failed or a publication may have cleared it.
 	untold bool
 	// done and opened are what this assignment has recorded, which this node may not have
 	// applied yet.
@@ -70,7 +68,7 @@ type publisher struct {
 	culprit uint64
 }
 
-// sequence returns what is known here.
+// sequence returns the sequence as this publisher knows it.
 func (p *publisher) sequence() (Sequence, bool) {
 	s, ok := p.sink.Sequence()
 	return p.known(s), ok
@@ -117,8 +115,8 @@ func stops(ctx context.Context, err error) bool {
 	return errors.Is(err, errOver) || errors.Is(err, ErrNotCurrent) || errors.Is(err, ErrKilled) || ctx.Err() != nil
 }
 
-// failed is E11: what is known is thrown away, a while passes, and the leader is asked
-// whether the assignment is current.
+// failed implements rule E11: it discards what the publisher knows, waits, and asks the leader whether the assignment is still
+// current.
 func (p *publisher) failed(ctx context.Context, err error) error {
 	p.failures++
 	if p.failures == 1 {
@@ -146,9 +144,8 @@ func (p *publisher) failed(ctx context.Context, err error) error {
 	}
 }
 
-// rest waits until there may be something to do: the sequence has changed, or, if atMost
-// is not 0, that much time has passed. since is what was looked at, where another cause
-// of a change is no reason to look again.
+// rest waits until the sequence changes or, if atMost is not 0, until that much time has passed. If since is set, it ignores
+// notifications that leave the sequence equal to since.
 func (p *publisher) rest(ctx context.Context, changed <-chan struct{}, atMost time.Duration, since *Sequence) error {
 	var over <-chan time.Time
 	if atMost > 0 {
@@ -178,7 +175,7 @@ func (p *publisher) rest(ctx context.Context, changed <-chan struct{}, atMost ti
 	}
 }
 
-// tell records a problem, or nil for none, if it is another one than is recorded.
+// tell records a problem, or nil for none, if that differs from the recorded one.
 func (p *publisher) tell(ctx context.Context, problem *holdfastv1.Error) {
 	if !p.answered {
 		s, ok := p.sink.Sequence()
@@ -197,7 +194,7 @@ func (p *publisher) tell(ctx context.Context, problem *holdfastv1.Error) {
 	if err := p.sink.Problem(ctx, problem); err != nil {
 		p.log.Info("a problem of the sink could not be recorded", "err", err)
 		p.untold = true
-		return // the next round tells it, and learns of another assignment
+		return // the next round reports it, or learns of a newer assignment
 	}
 	p.answered, p.problem, p.untold = true, proto.CloneOf(problem), false
 }

@@ -16,11 +16,11 @@ var ErrNotCurrent = errors.New("the sink is assigned to another publisher, or ha
 // Unit is the output of one completed checkpoint for one sink id.
 type Unit struct {
 	ID   uint64 // the checkpoint
-	Prev uint64 // the unit before it; 0: the beginning
-	// Records and Size (bytes) are of the contents, and Hash is their SHA-256.
+	Prev uint64 // the previous unit, or 0 for the first
+	// Records and Size (in bytes) describe the contents, and Hash is their SHA-256.
 	Records, Size uint64
 	Hash          [32]byte
-	// SequenceHash is over that of the unit before it, the id and Hash: the marker has it.
+	// SequenceHash is the hash of the previous unit's SequenceHash, ID and Hash. The marker stores it.
 	SequenceHash [32]byte
 	// Parts are the sizes of the subtasks' parts, if the unit has several. Hash is then taken over their hashes (rule K1).
 	Parts []uint64
@@ -35,31 +35,28 @@ type Unit struct {
 
 // Sequence lists the units of a sink id that may be published, as the log records them.
 type Sequence struct {
-	// Opened: the marker of the beginning was written once.
+	// Opened is set once the initial marker has been written.
 	Opened bool
-	// OpenedUnknown: another cluster may have opened it and published since, so the marker
-	// of the beginning proves nothing.
+	// OpenedUnknown is set if another cluster may have opened the sink and published since. The initial marker then proves nothing.
 	OpenedUnknown bool
-	// Published is the newest unit that is known to be in the target; 0: none.
+	// Published is the newest unit that is known to be in the target, or 0.
 	Published uint64
 	// PublishedHash is the SequenceHash of that unit; nil where it is not known.
 	PublishedHash []byte
-	// Units are those behind it that may be published now, by rising ids.
+	// Units lists the later units that may be published now, in ascending order.
 	Units []Unit
-	// Discarded are records of units, by the unit, that a person has given up: they are counted
-	// from 1, and are not published.
+	// Discarded lists, by unit, the records that the user has discarded. They are counted from 1, and are not published.
 	Discarded map[uint64][]uint64
 	// MarkerTopics are topics that were the first of the sink before: its marker may be on partition 0 of
 	// one of them.
 	MarkerTopics []string
-	// Border is the checkpoint up to which a sink that was taken over is finished; 0: it
-	// is none.
+	// Border is the checkpoint at which a taken-over sink ends. It is 0 for other sinks.
 	Border uint64
-	// Close: a sink that was taken over is closed when it is finished.
+	// Close is set if a taken-over sink must be closed when it is finished.
 	Close bool
-	// Resolved is a person's answer: the marker is to say this unit.
+	// Resolved is the user's decision on which unit the marker must name.
 	Resolved *uint64
-	// Problem is the one that is recorded; nil: none.
+	// Problem is the recorded problem, or nil.
 	Problem *holdfastv1.Error
 	// Urgent is set if units must not wait for more output: none will come, or the log has no room for it.
 	Urgent bool
@@ -67,7 +64,7 @@ type Sequence struct {
 	Finished bool
 }
 
-// same reports whether two sequences say the same, but for the problem.
+// same reports whether two sequences are equal, ignoring their problems.
 func (s Sequence) same(o Sequence) bool {
 	resolved := s.Resolved == nil && o.Resolved == nil || s.Resolved != nil && o.Resolved != nil && *s.Resolved == *o.Resolved
 	return resolved && s.Opened == o.Opened && s.OpenedUnknown == o.OpenedUnknown && s.Published == o.Published && s.Border == o.Border && s.Close == o.Close &&
@@ -101,10 +98,10 @@ func (s Sequence) unit(id uint64) (Unit, bool) {
 // Sink is one assignment of one sink id: it supplies the output to publish, and records the results. Its proposals carry the assignment's
 // token. They return when the entry is applied, or with ErrNotCurrent if the token was refused.
 type Sink interface {
-	// Sequence is what this node has applied; false: the assignment is over.
+	// Sequence returns the sequence as this node has applied it, or false if the assignment has ended.
 	Sequence() (Sequence, bool)
-	// Confirmed is the same once this node has applied what the leader had when it was
-	// asked. An error: nobody could be asked.
+	// Confirmed is like Sequence, but first waits until this node has caught up with the leader. It fails if no leader can be
+	// asked.
 	Confirmed(ctx context.Context) (Sequence, bool, error)
 	// Open reads the contents of a unit: frames of the package spool.
 	Open(ctx context.Context, u Unit) (io.ReadCloser, error)
@@ -112,13 +109,13 @@ type Sink interface {
 	Unpack(ctx context.Context, pack Unit) ([]Unit, error)
 	// Count adds rejected rows and dropped fields to the next call of Published.
 	Count(rejected, dropped uint64)
-	// Opened records that the marker of the beginning is there.
+	// Opened records that the initial marker is written.
 	Opened(ctx context.Context) error
 	// Published records that the target has everything up to a unit.
 	Published(ctx context.Context, id uint64) error
-	// Closed records that the marker that closes the sink is there.
+	// Closed records that the closing marker is written.
 	Closed(ctx context.Context) error
-	// Problem records why it does not go on; nil: it does.
+	// Problem records why publishing is stalled. nil clears the problem.
 	Problem(ctx context.Context, problem *holdfastv1.Error) error
 	// Changed is closed, or sent to, when Sequence may have changed since it was called.
 	Changed() <-chan struct{}

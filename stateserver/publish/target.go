@@ -26,7 +26,7 @@ var ErrRetry = errors.New("the marker must be read again")
 type Found struct {
 	// Marker is nil if the target has none.
 	Marker *Marker
-	// Doubt says why a person must decide what the target has.
+	// Doubt says why the user must decide what the target contains.
 	Doubt error
 	// Version changes with every commit. It is empty if the target has fenced all other publishers instead (rule E8).
 	Version string

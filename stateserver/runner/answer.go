@@ -8,17 +8,17 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// answerReader takes the answer to a batch. Nothing of it is believed before it is checked.
+// answerReader validates and applies the program's answer to a batch.
 type answerReader struct {
 	*instance
 	checker
 	batch *rounds.Batch
 	to    rounds.Effects
-	// emitted counts the records of its outputs that a step takes.
+	// emitted counts the records on outputs that some step reads.
 	emitted int
 }
 
-// take takes one message of it.
+// take handles one message of the answer.
 func (a *answerReader) take(m *simplev1.Answer) error {
 	for _, c := range m.GetChanges() {
 		if err := a.changes(c); err != nil || a.err != nil {
@@ -57,7 +57,7 @@ func (a *answerReader) postponed(m *simplev1.Answer) error {
 	return nil
 }
 
-// failed returns the error of what took a part of the answer, or the end of the session where that part broke a rule.
+// failed returns the error from applying a part of the answer. If that part broke a rule, it ends the session instead.
 func (a *answerReader) failed(rule string, err error) error {
 	if a.err != nil {
 		return a.breaks(rule, a.err)
@@ -175,7 +175,7 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 	return err
 }
 
-// checkKeys looks whether they are what the keyed inputs need that take them.
+// checkKeys checks that the keys of an output suit the keyed inputs that read it.
 func (a *answerReader) checkKeys(keys cells, u *use) {
 	for _, typ := range u.keyTypes {
 		size := int32(keyBytes[typ])
@@ -188,7 +188,7 @@ func (a *answerReader) checkKeys(keys cells, u *use) {
 	}
 }
 
-// more makes what reads the columns that few outputs have, for one record after the other; nil: there are none.
+// more returns a function that reads the rarely used columns, one record per call. It returns nil if the output has none of them.
 func (a *answerReader) more(records *simplev1.Records, u *use) func(i int) *rounds.More {
 	n, partitions, times := int(records.GetCount()), records.GetPartitions(), records.GetTimestamps()
 	headers, topics := a.column("headers", records.GetHeaders(), n), a.column("topics", records.GetTopics(), n)

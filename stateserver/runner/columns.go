@@ -13,7 +13,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// cells reads a column that was checked, row by row. Each row of one that is absent is null.
+// cells reads a validated column row by row. Every row of an absent column is null.
 type cells struct {
 	data    []byte
 	lengths []int32
@@ -35,7 +35,7 @@ func (c *cells) next() []byte {
 	return cell
 }
 
-// checker looks at the columns of a message, and keeps the first thing that is wrong.
+// checker validates the columns of a message, and keeps the first error.
 type checker struct{ err error }
 
 func (c *checker) fail(format string, args ...any) {
@@ -44,14 +44,14 @@ func (c *checker) fail(format string, args ...any) {
 	}
 }
 
-// numbers checks a column of them, which has so many: none, or one for each row.
+// numbers checks that a column of numbers is empty or has one value for each row.
 func (c *checker) numbers(name string, has, rows int) {
 	if has != 0 && has != rows {
 		c.fail("the column %s has %d rows, but must have %d", name, has, rows)
 	}
 }
 
-// indexes checks a column of them.
+// indexes checks that all indexes in a column are below a limit.
 func (c *checker) indexes(name string, indexes []uint32, below int) {
 	for _, i := range indexes {
 		if int(i) >= below {
@@ -61,7 +61,7 @@ func (c *checker) indexes(name string, indexes []uint32, below int) {
 	}
 }
 
-// column checks one of bytes. Without lengths it is absent.
+// column checks a column of byte strings. A column without lengths is absent.
 func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 	c.numbers(name, len(column.GetLengths()), rows)
 	sum := 0
@@ -83,14 +83,14 @@ func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 	return cells{}
 }
 
-// size checks a value of a type whose values have so many bytes; 0: any.
+// size checks that a value has the fixed size of its type. A size of 0 allows any.
 func (c *checker) size(what string, value []byte, bytes int) {
 	if bytes != 0 && len(value) != bytes {
 		c.fail("%s has %d bytes, but its type needs %d", what, len(value), bytes)
 	}
 }
 
-// elements takes a list or a map apart, whose values have so many bytes.
+// elements splits a list or a map into its elements, and checks that its values have the given size.
 func (c *checker) elements(list []byte, isMap bool, bytes int) (all [][]byte) {
 	for len(list) > 0 && c.err == nil {
 		e, rest, err := statevalue.NextElement(list, false)
@@ -110,7 +110,7 @@ func (c *checker) elements(list []byte, isMap bool, bytes int) (all [][]byte) {
 	return all
 }
 
-// sortedMap returns the map of keys and values that follow each other, as nodes keep it. Of a key that is there twice the last one counts.
+// sortedMap encodes alternating keys and values as a map in the nodes' sorted form. For a duplicate key, the last value wins.
 func sortedMap(elements [][]byte) (m []byte) {
 	entries := map[string][]byte{}
 	for ; len(elements) > 1; elements = elements[2:] {

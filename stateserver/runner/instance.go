@@ -10,17 +10,17 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// function is a step that the program does.
+// function is a step that the program implements.
 type function struct {
 	*simplev1.Function
 	session *session
 	step    uint32
 	uses    map[uint32]*use
-	// timestamps: its calls have them.
+	// timestamps is set if the function's calls include timestamps.
 	timestamps bool
-	// folds: it makes the accumulators of a window.
+	// folds is set if the function builds the accumulators of a window.
 	folds bool
-	// accumulates: it is called for a window with accumulators (rule S21).
+	// accumulates is set if the function is called for a window with accumulators (rule S21).
 	accumulates bool
 }
 
@@ -34,7 +34,7 @@ type instance struct {
 	// leftOut are the lists and maps that the current call does not have, and reader reads them.
 	leftOut []rounds.StateOfKey
 	reader  rounds.Effects
-	// The columns of its calls are used again.
+	// The columns are reused from call to call.
 	values, keys, headers, topics, rights, revisions rounds.Column
 	packer                                           packer
 }
@@ -74,7 +74,7 @@ func (in *instance) Close() error {
 	return nil // instances end with their stream
 }
 
-// call makes a call, and gives each message of its answer to take, unless it has failed.
+// call calls the program, and passes each message of the answer to take, unless the answer is a failure.
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
 	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
@@ -193,7 +193,7 @@ func (in *instance) notOneEach() error {
 	return in.breaks("S21", errors.New("a window must emit each record of a call without keys once, in their order, and none in a call with keys"))
 }
 
-// records makes columns of what any row of a batch has.
+// records builds the columns of a batch. It leaves out columns that no row uses.
 func (in *instance) records(b *rounds.Batch) *simplev1.Records {
 	in.values.Reset()
 	keys, has := false, rounds.Has(0)

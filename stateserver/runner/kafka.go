@@ -68,7 +68,7 @@ func (b *planner) registry(format map[string]string, url string, registers bool)
 	return node.Connectors().Env.Registry(), err
 }
 
-// properties are those with which this node connects for the program (rule S19).
+// properties returns the properties with which this node connects to Kafka for the program (rule S19).
 func (b *planner) properties(given map[string]string) (kafka.Properties, error) {
 	p, err := b.session.cfg.Node().Secrets(b.session.ctx, b.job, given)
 	if err != nil {
@@ -112,7 +112,7 @@ func (b *planner) kafkaSink(k *simplev1.KafkaSink) (_ *kafka.Sink, err error) {
 		return nil, errors.New("a sink needs a topic")
 	}
 	properties := k.GetProperties()
-	if guarantee != sink.ExactlyOnce { // whose properties go into the log as they are, and are judged with the submission
+	if guarantee != sink.ExactlyOnce { // exactly-once properties go into the log unresolved, and are validated with the submission
 		if properties, err = b.properties(properties); err != nil {
 			return nil, err
 		}

@@ -24,7 +24,7 @@ const (
 	maxSteps, maxInputs   = 1000, 4000
 	maxOutputs, maxStates = 256, 256
 	maxVariables          = 1000
-	// maxName is for the release and the client.
+	// maxName limits the lengths of the release and the client's name.
 	maxName = 128
 )
 
@@ -42,18 +42,18 @@ type planner struct {
 	graph   *rounds.Graph
 	// attached collects the functions of a plan that attaches to the job of another program.
 	attached *job.Attached
-	// job is the name by which secrets are given.
+	// job is the job's name, which decides which secrets it may use.
 	job string
 	// outputs and uses are by step, and then by the number of the output.
 	outputs [][]*stream
 	uses    []map[uint32]*use
-	// folds are the steps that windows name as theirs.
+	// folds lists the steps that windows name as their fold.
 	folds []int
 }
 
-// use is what the steps that take an output need of its records.
+// use describes what the steps that read an output need from its records.
 type use struct {
-	// keyTypes are those of keyed inputs.
+	// keyTypes lists the key types of the keyed inputs that read the output.
 	keyTypes      []string
 	kafka, custom bool
 	// takers are the uids of the steps that its values reach. kept is set if the node may look at the values, or keep them beyond a round.
@@ -91,7 +91,8 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 	return env.ExecuteOnNode(ctx)
 }
 
-// findJob finds the name of the job that the slots will work for. Rights and secrets go by that, whatever else the plan says.
+// findJob finds the name of the job that the slots will work for. Permissions and secrets depend on that name, whatever else the
+// plan says.
 func (b *planner) findJob(ctx context.Context) (err error) {
 	b.job = b.env.JobName
 	if b.plan.GetSubmitted() != nil {
@@ -137,7 +138,7 @@ func checkPlan(plan *simplev1.Plan) error {
 	return nil
 }
 
-// options returns what the program says of its process.
+// options returns the program's description of its process.
 func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	variables := plan.GetEnvironment()
 	from := config.Sources{Reader: config.ForProgram, Program: plan.GetSettings()}
@@ -145,7 +146,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 		from.File, from.FileText = cmp.Or(variables[config.FileVariable], config.FileVariable), []byte(file)
 	}
 	for name, value := range variables {
-		if len(name) <= maxName { // the others are no keys, and it takes long to find which one was meant
+		if len(name) <= maxName { // longer names cannot be keys, and suggesting a correction for them is slow
 			from.Environ = append(from.Environ, name+"="+value)
 		}
 	}
@@ -161,7 +162,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	}
 }
 
-// eachStep calls add with each step, and says of which one an error is.
+// eachStep calls add for each step, and names the step in any error.
 func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Step) error) error {
 	for i, s := range b.plan.GetSteps() {
 		step := rounds.Step{
@@ -226,7 +227,7 @@ func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 	return d.err
 }
 
-// noteUses notes what a step takes.
+// noteUses records which outputs a step reads, and how.
 func (b *planner) noteUses(i int, s *simplev1.Step, step rounds.Step) error {
 	for _, in := range s.GetInputs() {
 		if int(in.GetStep()) >= i || in.GetOutput() >= maxOutputs {
@@ -267,9 +268,9 @@ func (b *planner) noteTaker(u *use, in *simplev1.Input, s *simplev1.Step, uid st
 	}
 }
 
-// step adds one, and returns its outputs.
+// step adds a step to the graph, and returns its outputs.
 func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, error) {
-	if slices.Contains(b.folds, i) { // it is a part of its window, and no operator
+	if slices.Contains(b.folds, i) { // a fold is part of its window, not an operator of its own
 		return nil, checkFold(s)
 	}
 	arguments, err := b.arguments(s)
@@ -387,7 +388,7 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 	return nil, fmt.Errorf("this node does not know the partitioning %d", in.GetPartitioning())
 }
 
-// keyBytes has the types of keys with their sizes, 0 for any.
+// keyBytes maps each key type to its fixed size, or to 0 if the size varies.
 var keyBytes = map[string]int{"bytes": 0, "string": 0, "int64": 8, "float64": 8, "bool": 1}
 
 func hasKeys(s *simplev1.Step) bool {

@@ -15,7 +15,7 @@ const reportEvery = time.Second
 type reports struct {
 	// wanted is set if the program sends reports, and asked while one is awaited.
 	wanted, asked bool
-	// instances are by their numbers.
+	// instances holds the instances by number.
 	instances map[uint32]*probe.Remote
 	log       *probe.Log
 }

@@ -68,7 +68,7 @@ type Service struct {
 // New makes the service.
 func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
-// planTimeout is how long a stream may take to say its plan, and endTimeout to take its last message.
+// planTimeout is how long a stream may take to send its plan. endTimeout is how long it may take to accept its last message.
 const planTimeout, endTimeout = 10 * time.Second, 5 * time.Second
 
 // Run implements [simplev1.SimpleServiceServer].
@@ -99,7 +99,7 @@ func (s *Service) Run(stream grpc.BidiStreamingServer[simplev1.RunRequest, simpl
 	}
 }
 
-// execute runs a plan, and ends the session with what came of it.
+// execute runs a plan, and ends the session with the result.
 func (s *Service) execute(x *session, plan *simplev1.Plan) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -115,13 +115,14 @@ func (s *Service) execute(x *session, plan *simplev1.Plan) {
 	x.end(ending{endOf(err)})
 }
 
-// ending is the cause of a session that ends with a message. Any other is told by the status of the stream, and the program goes on elsewhere.
+// ending is the cause of a session that ends with an End message. Any other cause becomes the status of the stream, and the program
+// reconnects to another node.
 type ending struct{ *simplev1.End }
 
 // Error implements error.
 func (e ending) Error() string { return e.GetMessage() }
 
-// errGone ends a session whose stream has.
+// errGone ends a session whose stream has ended.
 var errGone = status.Error(codes.Unavailable, "the stream of the program has ended")
 
 func statusOf(cause error) error {
@@ -131,7 +132,7 @@ func statusOf(cause error) error {
 	return errGone
 }
 
-// violation returns the end of a program that has broken a rule.
+// violation returns the ending for a program that has broken a rule.
 func violation(rule, format string, args ...any) ending {
 	return ending{&simplev1.End{
 		ExitStatus: 1, Reason: "PROTOCOL_VIOLATION", Message: text(fmt.Sprintf("the client breaks rule %s of docs/simple-mode.md: %s", rule, fmt.Sprintf(format, args...))),
@@ -144,7 +145,7 @@ type refusal struct{ error }
 // Unwrap is for errors.Is and errors.As.
 func (r refusal) Unwrap() error { return r.error }
 
-// endOf says for a program what its job has returned.
+// endOf converts the error that a job returned into the End message for its program.
 func endOf(err error) *simplev1.End {
 	if err == nil {
 		return &simplev1.End{JobStatus: "FINISHED"}
@@ -167,10 +168,10 @@ func endOf(err error) *simplev1.End {
 	return end
 }
 
-// maxText bounds what is said to people in one message.
+// maxText limits the length of a text in one message.
 const maxText = 16 << 10
 
-// text makes a string that a message can have.
+// text returns a string in a form that a message can carry: valid UTF-8 of limited length.
 func text(s string) string {
 	if len(s) > maxText {
 		s = s[:maxText] + " ..."

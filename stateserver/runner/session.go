@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	// maxAnswerBytes bounds the answers that a stream has sent and that are not worked off. partBytes is what a message in one counts for
-	// beside its bytes.
+	// maxAnswerBytes limits the answers that a stream has sent and the node has not processed. partBytes is the overhead that each
+	// message of an answer counts for.
 	maxAnswerBytes, partBytes = 256 << 20, 512
 	// chargedBytes is the size from which an answer counts against the node's memory budget.
 	chargedBytes = 256 << 10
-	// heldLines wait for the stream; more are dropped.
+	// heldLines is how many log lines may wait for the stream. Further lines are dropped.
 	heldLines = 256
-	// lookEvery is how soon a program hears that it is ready, or is no longer.
+	// lookEvery is how often the session checks whether the program's readiness has changed.
 	lookEvery = 250 * time.Millisecond
 )
 
@@ -43,7 +43,7 @@ type session struct {
 	log          *slog.Logger
 	lines        chan *simplev1.Log
 	instances    atomic.Uint32
-	// welcomed: a host has taken one of its slots.
+	// welcomed is set once a host has accepted one of the session's slots.
 	welcomed atomic.Bool
 
 	// sendMu serializes sends, and guards the heartbeat that was sent last.
@@ -69,7 +69,7 @@ type openCall struct {
 	parts []*simplev1.Answer
 	bytes int
 	done  chan struct{}
-	// reads has the question that the program waits for.
+	// reads holds the read request whose answer the program is waiting for.
 	reads chan *simplev1.Read
 	// job is charged with a large answer. The session's mu guards memory. If the node has no room, parts are dropped and err says so.
 	job    string
@@ -112,7 +112,8 @@ func (x *session) read(plans chan<- *simplev1.Plan) {
 	}
 }
 
-// unread returns the end of a session whose next message cannot be had. One that is too large or no message would be so on the next stream, too.
+// unread returns the ending for a session whose next message cannot be received. A message that is too large or malformed would
+// fail on the next stream too.
 func unread(err error) error {
 	switch reason, _ := slot.ReasonOf(err); reason {
 	case holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION:
@@ -151,7 +152,7 @@ func (x *session) answered(a *simplev1.Answer) {
 	}
 }
 
-// charge accounts for an answer as it arrives: for its bytes, and for as many again that are made of it. The caller holds mu.
+// charge charges an arriving answer to the memory budget, at twice its size to cover the data built from it. The caller holds mu.
 func (x *session) charge(c *openCall) {
 	if c.memory == nil && c.err == nil && c.bytes >= chargedBytes {
 		c.memory = x.cfg.Memory.Open(c.job, budget.Answers)
@@ -171,7 +172,7 @@ func sizeOf(a *simplev1.Answer) int {
 	return proto.Size(a) + partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
 }
 
-// call makes a call for a job and gives its answer to take, as the messages in which it came. Until then, read answers the
+// call calls the program for a job, and passes the messages of the answer to take. Until the answer is complete, read serves the
 // program's reads.
 func (x *session) call(job string, call *simplev1.Call, read func(*simplev1.Read), take func([]*simplev1.Answer) error) error {
 	c := &openCall{done: make(chan struct{}), reads: make(chan *simplev1.Read, 1), job: job}
@@ -203,7 +204,7 @@ func (x *session) call(job string, call *simplev1.Call, read func(*simplev1.Read
 	return take(c.parts)
 }
 
-// send sends a message, unless the session has ended. It has the bytes when it returns.
+// send sends a message, unless the session has ended. The message is serialized by the time send returns.
 func (x *session) send(m *simplev1.RunResponse) {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -222,7 +223,7 @@ func (x *session) sendLocked(m *simplev1.RunResponse) {
 	}
 }
 
-// beat sends a heartbeat: always, or if it has something new.
+// beat sends a heartbeat if its content has changed, or if always is set.
 func (x *session) beat(always bool) {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -242,7 +243,7 @@ func (x *session) beatLocked(always bool) {
 	}
 }
 
-// change changes what heartbeats have.
+// change updates the content of heartbeats.
 func (x *session) change(change func()) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -308,7 +309,7 @@ func (x *session) sendLast(unsent *simplev1.Log, end *simplev1.End) error {
 	return x.stream.Send(&simplev1.RunResponse{Message: &simplev1.RunResponse_End{End: end}})
 }
 
-// logLines takes what a slog.TextHandler writes: a line at a time, which begins with its level.
+// logLines receives the output of a slog.TextHandler, one line at a time. Each line begins with its level.
 type logLines chan<- *simplev1.Log
 
 // Write implements io.Writer.
@@ -329,13 +330,14 @@ func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// ticket is what a process has to remember from one stream to the next. It gives no right: the full protocol lets a client say all of it.
+// ticket is the state that a process carries from one stream to the next. It grants no permission, because a client of the full
+// protocol can send all of it anyway.
 type ticket struct {
 	stage   byte
 	process string
 }
 
-// The stages of a ticket, which only rise.
+// The stages of a ticket. The stage never decreases.
 const (
 	stageNew      = '0'
 	stageStandsBy = '1'
@@ -345,7 +347,7 @@ const (
 // processBytes is the length of slot.RandomID.
 const processBytes = 32
 
-// readTicket makes a new one of what is none.
+// readTicket decodes a ticket. It returns a new ticket if the bytes are not a valid one.
 func readTicket(b []byte) ticket {
 	if len(b) != 1+processBytes || !slices.Contains([]byte{stageNew, stageStandsBy, stageAdmitted}, b[0]) {
 		return ticket{stageNew, slot.RandomID()}

@@ -73,10 +73,10 @@ func withTimestamps(s *simplev1.Step) bool {
 	return s.GetKafkaSource().GetWithTimestamps() || s.GetConnectorSource().GetWithTimestamps() || s.GetProgramSource().GetWithTimestamps()
 }
 
-// moreAtOnce is for how many rows memory is taken at a time.
+// moreAtOnce is how many rows share one allocation.
 const moreAtOnce = 128
 
-// rowsOf makes rows with what a source asks for.
+// rowsOf returns a reader that builds rows with the fields that a source asks for.
 func rowsOf(keys, headers, positions bool) rounds.Reader {
 	return func() func(*slot.Run, int) row {
 		var room []rounds.More

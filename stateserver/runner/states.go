@@ -25,7 +25,7 @@ var operatorKinds = map[simplev1.StateKind]holdfastv1.OperatorStateMode{
 
 var errStates = fmt.Errorf("it has more than %d states", maxStates)
 
-// keyedStates makes the descriptors that the Go client would. Names and types are judged with the submission.
+// keyedStates builds the same descriptors as the Go client. Names and types are validated with the submission.
 func keyedStates(states []*simplev1.State) (all []*holdfastv1.StateDescriptor, err error) {
 	if len(states) > maxStates {
 		return nil, errStates

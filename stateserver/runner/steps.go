@@ -23,13 +23,13 @@ import (
 const (
 	// maxMillis is a hundred years: sums of a few such times do not overflow.
 	maxMillis = 100 * 366 * 24 * 3600 * 1000
-	// maxOverlap is in how many sliding windows a record may be.
+	// maxOverlap is the maximum number of sliding windows that one record may belong to.
 	maxOverlap = 100_000
-	// maxAccumulators is in how many windows a record may be if each of them has an accumulator.
+	// maxAccumulators is that maximum if each window has an accumulator.
 	maxAccumulators = 100
 )
 
-// durations reads times of a plan, and keeps what is wrong with the first.
+// durations converts the durations of a plan, and keeps the first error.
 type durations struct{ err error }
 
 func (d *durations) signed(name string, ms int64) time.Duration {
@@ -44,7 +44,7 @@ func (d *durations) of(name string, ms uint64) time.Duration {
 	return d.signed(name, int64(min(ms, maxMillis+1)))
 }
 
-// function adds a step that the program does.
+// function adds a step that the program implements.
 func (b *planner) function(i int, s *simplev1.Step, step rounds.Step, arguments []chain.Input[row]) ([]*stream, error) {
 	if len(arguments) == 0 {
 		return nil, errors.New("a function needs an input")
@@ -133,7 +133,7 @@ func (b *planner) keepProvisionalValues(s *simplev1.Step, in *keyed) {
 	}
 }
 
-// keyedArguments are those of a window or a join.
+// keyedArguments returns the n keyed arguments of a window or a join.
 func keyedArguments(arguments []chain.Input[row], n int) (all []*keyed, ok bool) {
 	for _, a := range arguments {
 		if k, ok := a.(*keyed); ok {
@@ -201,7 +201,7 @@ func (b *planner) accumulators(i int, w *simplev1.Window, windows window.Assigne
 	return how, nil
 }
 
-// checkFold looks at a step that a window names as its fold.
+// checkFold validates a step that a window names as its fold.
 func checkFold(s *simplev1.Step) error {
 	if f := s.GetFunction(); len(s.GetInputs()) > 0 || !proto.Equal(f, &simplev1.Function{OutputType: f.GetOutputType()}) {
 		return errors.New("the fold of a window must be a function without inputs that sets only output_type")
@@ -228,7 +228,7 @@ func (d *durations) assigner(a *simplev1.WindowAssigner) (windows window.Assigne
 	}
 	if name := a.GetTimeZone(); name != "" {
 		zone, err := window.LoadZone(name)
-		if err != nil || zone == time.Local { // each node may have another one
+		if err != nil || zone == time.Local { // the local zone may differ between nodes
 			d.err = cmp.Or(d.err, fmt.Errorf("%.60q is not a time zone of the IANA database, such as Europe/Berlin", name))
 		}
 		windows.Zone = zone

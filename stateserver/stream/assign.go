@@ -31,9 +31,8 @@ func (x *session) loadState(f facts) {
 	})
 }
 
-// prepare gives the attempt that the stream has just taken to the client, once load has its keyed state and its operator
-// state is read. Both take their time beside the stream. load returns the state on this host, nil if it is in the log.
-// The caller holds mu.
+// prepare sends a newly taken attempt to the client, once load has opened its keyed state and its operator state is read. Both run
+// in the background. load returns the state on this host, or nil if the state is in the log. The caller holds mu.
 func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.State, error)) {
 	x.hold.opening, x.hold.restore = true, storage.NewMeter()
 	token, ctx := x.hold.token, storage.WithMeter(x.hold.ctx, x.hold.restore)
@@ -54,7 +53,7 @@ func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.Stat
 			return
 		}
 		if state != nil {
-			x.hold.state = &hostState{session: x, state: state} // also if it is of no use: drop lets it go
+			x.hold.state = &hostState{session: x, state: state} // even if the attempt has ended, so that drop releases the state
 		}
 		if err != nil {
 			x.openFailed(ctx, token, err)
@@ -92,7 +91,7 @@ func (x *session) assigned(f facts) {
 func (x *session) openFailed(ctx context.Context, token uint64, err error) {
 	e := hosting.FailureOf(err)
 	if ctx.Err() != nil || e == nil {
-		return // follow tells the client what became of the attempt
+		return // follow tells the client what happened to the attempt
 	}
 	if to := (hosting.Elsewhere{}); errors.As(err, &to) {
 		x.moves.sendAway(to.Address, "this node cannot read the snapshot that the subtask begins with")
@@ -101,15 +100,14 @@ func (x *session) openFailed(ctx context.Context, token uint64, err error) {
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 }
 
-// failAttempt reports a failure of the host's for an attempt.
+// failAttempt reports a failure of the host to the log, as a failure of the attempt.
 func (x *session) failAttempt(h held, class holdfastv1.FailureClass, e *holdfastv1.Error) {
 	x.submit(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 		SubtaskId: h.subtask, FencingToken: h.token, FailureClass: class, Error: failure.Clip(e), TimeMs: x.node.Now().UnixMilli(), Jitter: link.Jitter(),
 	}}})
 }
 
-// refuse fails an attempt for a frame that cannot be taken, and tells the client. The
-// caller holds mu.
+// refuse fails an attempt because of an unacceptable frame, and tells the client. The caller holds mu.
 func (x *session) refuse(h held, seq uint64, e *holdfastv1.Error) {
 	x.log.Error("a frame was refused", "token", h.token, "seq", seq, "reason", coordinator.ReasonName(e.Reason))
 	x.failAttempt(h, holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, e)

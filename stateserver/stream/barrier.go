@@ -14,15 +14,15 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// barrierState is the place of a barrier on its way through a stream.
+// barrierState is how far a barrier has progressed on a stream.
 type barrierState uint8
 
 const (
-	// noBarrier: this stream has sent none, or has given up waiting for its cut.
+	// noBarrier means that this stream has sent no barrier, or has stopped waiting for its cut.
 	noBarrier barrierState = iota
-	// barrierSent: the client has the barrier, and has not made the cut.
+	// barrierSent means that the client has the barrier, but has not made the cut.
 	barrierSent
-	// barrierPassed: the client has made the cut, and the barrier has gone on to other subtasks.
+	// barrierPassed means that the client has made the cut, and the barrier has been forwarded to other subtasks.
 	barrierPassed
 )
 
@@ -40,7 +40,7 @@ type barrier struct {
 	end *cutAtEnd
 }
 
-// barriers takes checkpoints through the attempt that a stream holds. session.mu guards it.
+// barriers drives the checkpoints of the attempt that a stream holds. session.mu guards it.
 type barriers struct {
 	x      *session
 	newest barrier
@@ -48,7 +48,7 @@ type barriers struct {
 	aligned uint64
 	// completed and aborted are the newest outcomes that the client was sent.
 	completed, aborted uint64
-	// drains is the checkpoint before whose cut a source brings time to its end, or 0.
+	// drains is the checkpoint before whose cut a source advances to the end of time, or 0.
 	drains uint64
 }
 
@@ -71,8 +71,8 @@ func (b *barrier) pass(checkpoint uint64, now time.Time, at, passedOn *watermark
 	}
 }
 
-// times returns the times of a checkpoint whose CheckpointReady came, nil if this
-// stream did not send its barrier: the attempt was resumed here in between.
+// times returns the durations of a checkpoint whose CheckpointReady has arrived. It returns nil if another stream sent the barrier,
+// before the attempt was resumed here.
 func (b *barrier) times(checkpoint uint64, now time.Time) *holdfastv1.SubtaskCheckpointTimes {
 	if checkpoint != b.checkpoint || b.state == noBarrier {
 		return nil
@@ -141,7 +141,8 @@ func (bs *barriers) offer(p *coordinator.PendingView) {
 	crashpoint.Hit(crashpoint.BarrierSent)
 }
 
-// passed takes the client's cut: it notes the event time, passes the barrier on to other subtasks, and cuts the output of the sinks.
+// passed handles the client's cut: it records the event time, forwards the barrier to other subtasks, and cuts the output of the
+// sinks.
 func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 	x, h, n := bs.x, &bs.x.hold, f.GetCheckpointId()
 	at := x.hold.time.atCut(f)
@@ -177,8 +178,8 @@ func (bs *barriers) restartIfDrained() {
 		"the job was being drained, and its savepoint failed after event time had come to its end; the job continues from the previous checkpoint"))
 }
 
-// cutPatience is how long the process of a job without checkpoints may take to make the cut of a savepoint: clients of the first
-// release do not where their source has not opened, and nothing else would end the wait.
+// cutPatience is how long the process of a job without checkpoints may take to make the cut of a savepoint. Clients of the first
+// release never make it if their source has not opened, and nothing else would end the wait.
 const cutPatience = 30 * time.Second
 
 // checkCut aborts a savepoint of a job without checkpoints if the process does not make its cut.

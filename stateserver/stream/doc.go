@@ -1,3 +1,3 @@
-// Package stream serves operators: one session a stream. It judges what a client sends, gives it to the state of its
-// job, and turns what the log says of the subtask into messages. docs/protocol.md has the rules by number.
+// Package stream serves the streams of workers, with one session for each stream. It validates a client's frames, applies them to
+// the job's state, and turns the subtask's record in the log into messages. docs/protocol.md has the numbered rules.
 package stream

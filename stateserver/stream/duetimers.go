@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// readDue answers a section that asks for timers. What does not fit is for the next Get: NextMs says that there is more.
+// readDue answers a section that asks for due timers. Timers that do not fit are left for the next Get, and NextMs signals that
+// there are more.
 func readDue(c *getCall, sec *holdfastv1.KeySection, room int, nowMs int64) (*holdfastv1.Timers, error) {
 	q := timers.Query{UntilMs: nowMs, After: sec.Due.After, Limit: maxDue, MaxBytes: room}
 	if sec.Due.UntilMs != nil {
@@ -30,7 +31,7 @@ func readDue(c *getCall, sec *holdfastv1.KeySection, room int, nowMs int64) (*ho
 	return out, nil
 }
 
-// withTimers adds which states have timers.
+// withTimers records which states hold timers.
 func (s shape) withTimers(a *holdfastv1.Assign, space coordinator.Space) shape {
 	s.timers = map[uint32]string{}
 	for _, st := range space.States {
@@ -46,7 +47,7 @@ func (s shape) withTimers(a *holdfastv1.Assign, space coordinator.Space) shape {
 // maxDue bounds the timers of one answer.
 const maxDue = 1 << 16
 
-// checkDue refuses what asks for timers and is no such question.
+// checkDue refuses a malformed request for due timers.
 func (s shape) checkDue(where string, sec *holdfastv1.KeySection) *holdfastv1.Error {
 	switch {
 	case !s.states[sec.StateId]:
@@ -62,7 +63,7 @@ func (s shape) checkDue(where string, sec *holdfastv1.KeySection) *holdfastv1.Er
 	return nil
 }
 
-// checkTimers refuses changes of a state of timers that set or delete none.
+// checkTimers refuses operations on a timer state that neither set nor delete a timer.
 func (s shape) checkTimers(where string, sec *holdfastv1.FlushSection) *holdfastv1.Error {
 	name := s.timers[sec.StateId]
 	if name == "" {
@@ -74,7 +75,7 @@ func (s shape) checkTimers(where string, sec *holdfastv1.FlushSection) *holdfast
 	return nil
 }
 
-// checkTimerLengths is checkLengths for timers, which may be longer by what they have beside a key.
+// checkTimerLengths is like checkLengths for timers, which may be longer than keys because of their other fields.
 func checkTimerLengths(where, name string, lengths []uint32, packed []byte, limit uint32) *holdfastv1.Error {
 	limit += keyedstate.MaxRowSuffix
 	for rest, i := packed, 0; i < len(lengths) && int(lengths[i]) <= len(rest); i++ {

@@ -13,7 +13,7 @@ type earlyTimers struct {
 	source string
 	// newest has the highest timestamp of each split. It is nil if there is nothing to notice.
 	newest map[uint32]int64
-	// repeats is set if the attempt began on another stream. The client then first repeats what it had told there.
+	// repeats is set if the attempt began on another stream. The client then starts by repeating the times that it reported there.
 	repeats bool
 }
 
@@ -32,7 +32,7 @@ func newEarlyTimers(f facts, resumed bool) earlyTimers {
 	return e
 }
 
-// noticeEarlyTimers takes the highest timestamp of a split.
+// noticeEarlyTimers checks the highest timestamp of a split for timers that fired too early.
 func (t *heldTime) noticeEarlyTimers(split uint32, newest int64) {
 	before, known := t.early.newest[split]
 	if t.early.newest == nil || newest == watermark.None || known && newest <= before {

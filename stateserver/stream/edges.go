@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// heldEdges are the edges of the attempt that a stream holds. session.mu guards it.
+// heldEdges holds the edges of the attempt that a stream holds. session.mu guards it.
 type heldEdges struct {
 	port *exchange.Port
-	// inputs: the records of the chain come from other subtasks. outputs: some of its own go there.
+	// inputs is set if the chain receives records from other subtasks, and outputs if it sends records to them.
 	inputs, outputs bool
-	// finishing: the log was asked to end the subtask.
+	// finishing is set once the log has been asked to end the subtask.
 	finishing bool
 }
 
@@ -40,7 +40,7 @@ type edgeClient struct {
 	token uint64
 }
 
-// held does something if the stream still has the attempt.
+// held calls do if the stream still holds the attempt.
 func (c edgeClient) held(do func()) {
 	c.x.mu.Lock()
 	defer c.x.mu.Unlock()
@@ -84,7 +84,7 @@ func (c edgeClient) Failed(e *holdfastv1.Error) {
 	})
 }
 
-// inFlight returns what waits for what is on its way to the subtask at the cut of a checkpoint; nil: nothing can be.
+// inFlight returns a function that waits for the subtask's in-flight records at a checkpoint, or nil if there can be none.
 func (e *heldEdges) inFlight(checkpoint uint64) func(ctx context.Context) (*holdfastv1.InFlight, error) {
 	if e != nil {
 		if f := e.port.InFlight(checkpoint); f != nil {
@@ -94,7 +94,7 @@ func (e *heldEdges) inFlight(checkpoint uint64) func(ctx context.Context) (*hold
 	return nil
 }
 
-// restoredInFlight reads what was on its way to subtasks in the checkpoint that an attempt begins from (rule X12).
+// restoredInFlight reads the in-flight records of the checkpoint that an attempt starts from (rule X12).
 func (x *session) restoredInFlight(ctx context.Context, f facts, token uint64) ([]*holdfastv1.InFlight, error) {
 	if f.assign.RestoredCheckpointId == 0 {
 		return nil, nil
@@ -102,7 +102,7 @@ func (x *session) restoredInFlight(ctx context.Context, f facts, token uint64) (
 	return x.s.cfg.States.InFlight(ctx, x.log, f.subtask.ID, token)
 }
 
-// onInputProcessed gives room for more input. The caller holds mu.
+// onInputProcessed frees room for more input. The caller holds mu.
 func (x *session) onInputProcessed(f *holdfastv1.InputProcessed) {
 	if !x.current(f.FencingToken, "InputProcessed") {
 		return
@@ -133,8 +133,8 @@ func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 	return true
 }
 
-// close ends the port with the attempt. Once the log was asked to end the subtask, other subtasks wait to hear that it has: whether
-// it did shows in the state of this node, and the stream may be gone by then.
+// close closes the port when the attempt ends. If the log was asked to finish the subtask, other subtasks wait to learn that it has
+// finished. The outcome appears in this node's state, possibly after the stream is gone.
 func (e *heldEdges) close(x *session, subtask, token uint64) {
 	if !e.finishing {
 		e.port.Close()
@@ -148,7 +148,7 @@ func (e *heldEdges) close(x *session, subtask, token uint64) {
 	})
 }
 
-// awaitEnd waits until the log has decided what became of an attempt that is to finish, and reports whether it has finished.
+// awaitEnd waits until the log has decided the outcome of a finishing attempt, and reports whether it finished.
 func (o *Service) awaitEnd(jobID string, subtask, token uint64) bool {
 	changes, stop := o.node.Watch(jobID)
 	defer stop()

@@ -12,51 +12,53 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// heldTime is how far event time has come for the attempt that a stream holds. session.mu guards it.
+// heldTime tracks the event time of the attempt that a stream holds. session.mu guards it.
 type heldTime struct {
 	x *session
-	// source makes the watermarks of a chain that begins with one; nil: they come with the records.
+	// source generates the watermarks of a chain that begins with a source. It is nil if watermarks arrive with the records.
 	source   *watermark.Source
 	strategy *holdfastv1.WatermarkStrategy
 	// member is nil where the source is in no alignment group.
 	member *watermark.Member
-	// ordered is what came with told.
+	// ordered holds the orders that were sent together with told.
 	ordered sourceOrders
-	// passed is the newest watermark that the client has passed on. followed: acks are to have it. busy: one since the last cut
-	// was not idle.
+	// passed is the newest watermark that the client has passed on. followed is set if acks must include it. busy is set if any
+	// watermark since the last cut was not idle.
 	passed         watermark.Mark
 	followed, busy bool
 	// passedBefore is what had been passed on at the restored snapshot.
 	passedBefore watermark.Mark
-	// told is the newest watermark that the client has, and underWay are those that it has not passed on: one at most of a source.
+	// told is the newest watermark sent to the client. underWay holds those that the client has not passed on yet; a source has at
+	// most one.
 	told     watermark.Mark
 	underWay []watermark.Mark
 	// last is set once the source has processed its last record.
 	last bool
 	// hasDataTime is set unless data time is simply the watermark.
 	hasDataTime bool
-	// resumed: the attempt began on another stream, and the client says here how far it is.
+	// resumed is set if the attempt began on another stream, so the client reports its progress again here.
 	resumed bool
-	// cutAt is how far a source had come, short of the end of time, and cut what the newest BarrierPassed was for.
+	// cutAt is a source's watermark at the newest cut, excluding the end of time. cut is the checkpoint of the newest
+	// BarrierPassed.
 	cutAt watermark.Mark
 	cut   timeCut
-	// look tells of what changes with the clock alone.
+	// look fires for changes that the clock alone causes.
 	look *time.Timer
 	// room keeps what windows hold for revisions within the limits of the state.
 	room revisionRoom
-	// end is what the chain does at the end of the input, and knows of earlier ends.
+	// end holds the chain's behaviour at the end of the input, and what it knows about earlier runs that ended.
 	end inputEnd
 	// early notices timers that the clock has fired too early.
 	early earlyTimers
 }
 
-// timeCut is what a snapshot has of time: where it stands, and of a source the highest timestamp of each split.
+// timeCut is the event time in a snapshot: the watermark and, for a source, the highest timestamp of each split.
 type timeCut struct {
 	checkpoint uint64
 	newest     map[splitID]int64
 }
 
-// beginTime makes what an attempt needs where time goes through its job. The caller holds mu.
+// beginTime sets up event time for an attempt, if its job uses it. The caller holds mu.
 func (x *session) beginTime(f facts) {
 	if !f.assign.EventTime {
 		return
@@ -83,8 +85,8 @@ func (x *session) beginTime(f facts) {
 	}
 }
 
-// started tells the client of a new attempt how far time has come: a source that begins from a snapshot waits for that, also where
-// nothing is known.
+// started sends the initial watermark to the client of a new attempt. A source that starts from a snapshot waits for it, even if
+// the time is unknown.
 func (t *heldTime) started(restored bool) {
 	switch {
 	case t == nil || t.source == nil:
@@ -116,7 +118,7 @@ func strategyOf(f facts) watermark.Strategy {
 	return s
 }
 
-// addSplits makes the source know as many splits as its client.
+// addSplits extends the watermark source to the number of splits that the client has.
 func (t *heldTime) addSplits(splits int) {
 	if t != nil && t.source != nil {
 		for t.source.Splits() < splits {
@@ -125,14 +127,14 @@ func (t *heldTime) addSplits(splits int) {
 	}
 }
 
-// close ends what goes on with the clock.
+// close stops the timers.
 func (t *heldTime) close() {
 	if t != nil && t.look != nil {
 		t.look.Stop()
 	}
 }
 
-// onSourceTimes takes how far the splits of a source have come. The caller holds mu.
+// onSourceTimes handles a source's report of the event time of its splits. The caller holds mu.
 func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 	if !x.current(f.FencingToken, "SourceTimes") {
 		return
@@ -179,7 +181,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	t.tell()
 }
 
-// tell tells the client of a source how far time has come, once it has passed on what it was told before.
+// tell sends the current watermark to the client of a source, once the client has passed on the previous one.
 func (t *heldTime) tell() {
 	if t.x.hold.opening || len(t.underWay) > 0 || t.told.Time == watermark.End || t.x.hold.discovery.holdsTime && !t.last {
 		return
@@ -223,7 +225,7 @@ func (t *heldTime) wake(output *holdfastv1.OutputBatch) {
 	switch {
 	case len(t.underWay) > 0 && t.told.Idle:
 		if !slices.ContainsFunc(output.GetTimestampsMs(), func(ms int64) bool { return ms > t.told.Time }) {
-			return // it may come from timers, which end no silence
+			return // the output may come from timers, which do not end idleness
 		}
 	case !t.passed.Idle:
 		return
@@ -258,7 +260,7 @@ func (t *heldTime) pushWatermark(m watermark.Mark) {
 	t.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{Watermark: w}})
 }
 
-// onWatermarkPassed takes that everything that was due is done. The caller holds mu.
+// onWatermarkPassed handles the client's report that all due timers have fired. The caller holds mu.
 func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 	if !x.current(f.FencingToken, "WatermarkPassed") {
 		return
@@ -297,7 +299,7 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 	t.tell()
 }
 
-// resume takes a watermark that the client had on a stream before this one.
+// resume restores a watermark that the client received on an earlier stream.
 func (t *heldTime) resume(m watermark.Mark) {
 	if m.Time > t.told.Time {
 		t.told, t.passed, t.cutAt = m, m, m.Before(t.cutAt)
@@ -305,8 +307,8 @@ func (t *heldTime) resume(m watermark.Mark) {
 	}
 }
 
-// atCut notes how far time is at a cut: for the subtask the newest watermark before which everything is processed, whether what is due
-// by it is done or not.
+// atCut records the subtask's event time at a cut. That is the newest watermark before which all records are processed, whether or
+// not its timers have fired.
 func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	if t == nil {
 		return nil
@@ -339,8 +341,8 @@ func (t *heldTime) outputTime() *int64 {
 	return new(t.passed.DataTime())
 }
 
-// putTimes gives positions the times of their splits at the cut. What this stream did not see of it stays open: the splits tell it
-// again.
+// putTimes adds to each position the time of its split at the cut. Times that this stream has not seen stay unset; the splits
+// report them again.
 func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
 	for _, p := range positions {
 		p.MaxTimestampMs = nil
@@ -352,7 +354,7 @@ func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position)
 	}
 }
 
-// watermarkMs returns the newest one that the client has; nil: there is none.
+// watermarkMs returns the newest watermark sent to the client, or nil.
 func (t *heldTime) watermarkMs() *int64 {
 	if t == nil || t.told.Time == watermark.None {
 		return nil
@@ -360,7 +362,7 @@ func (t *heldTime) watermarkMs() *int64 {
 	return new(t.told.Time)
 }
 
-// describe adds how far time has come, and what holds it back.
+// describe adds the watermark, and what holds it back, to a subtask's flow.
 func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 	if t == nil {
 		return
@@ -384,7 +386,7 @@ func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 	}
 }
 
-// next says what the client is to pass on.
+// next describes the watermark that the client must pass on next, for messages.
 func (t *heldTime) next() string {
 	if len(t.underWay) == 0 {
 		return "none is to be passed on"
@@ -394,7 +396,7 @@ func (t *heldTime) next() string {
 
 func markText(m watermark.Mark) string { return fmt.Sprintf("time %d (idle: %v)", m.Time, m.Idle) }
 
-// setWatermarks reads how the source of the subtask tells the time.
+// setWatermarks reads the watermark strategy of the subtask's source.
 func (f *facts) setWatermarks(view *coordinator.View) {
 	if f.assign.GetEventTime() {
 		f.watermarks, f.time = view.WatermarksOf(f.subtask.ID), view.RestoredTimeOf(f.subtask.ID)

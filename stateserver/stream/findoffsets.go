@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// firstSought is the first id of a question of this kind; those of discovery count from 1.
+// firstSought is the first request id for seeks. The ids of split discovery count from 1.
 const firstSought = 1 << 32
 
 // FindOffsets asks a connected process for the offsets at which a source continues after `holdfast seek`. The process need not be running the
@@ -59,7 +59,7 @@ func (h *Sessions) withSource(job, uid string) *session {
 	return nil
 }
 
-// onSought takes the answer to FindOffsets. The caller holds mu.
+// onSought handles the answer to FindOffsets. The caller holds mu.
 func (x *session) onSought(f *holdfastv1.SplitsFound) {
 	if answer := x.sought[f.RequestId]; answer != nil {
 		delete(x.sought, f.RequestId)

@@ -11,28 +11,29 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 )
 
-// flowEvery is the shortest time over which rates are taken. Clients tell how far they are with each heartbeat, every 3 seconds.
+// flowEvery is the shortest interval over which rates are measured. Clients report their progress with each heartbeat, every 3
+// seconds.
 const flowEvery = time.Second
 
-// flow is what goes through the attempt that a stream holds. session.mu guards it.
+// flow measures the throughput of the attempt that a stream holds. session.mu guards it.
 type flow struct {
-	// last is where the rates end, and the next ones begin.
+	// last holds the totals at the end of the previous measurement.
 	last flowTotals
-	// fresh are rates that the leader was not told.
+	// fresh holds the rates that have not been reported to the leader yet.
 	fresh *holdfastv1.SubtaskFlow
 	// hottest is the share in percent that the most frequent key had lately.
 	hottest uint32
 }
 
-// flowTotals are what an attempt has done until a moment.
+// flowTotals holds an attempt's counters at one moment.
 type flowTotals struct {
-	at      time.Time // zero: nothing is known yet
+	at      time.Time // zero before the first measurement
 	records uint64    // processed
 	edges   exchange.Counters
-	times   *holdfastv1.TaskTimes // nil: the client does not measure them
+	times   *holdfastv1.TaskTimes // nil if the client does not measure times
 }
 
-// measure takes the rates since the last time. The caller holds mu.
+// measure computes the rates since the last measurement. The caller holds mu.
 func (x *session) measure(p *holdfastv1.SourceProgress) {
 	h, t := &x.hold.flow, flowTotals{at: time.Now(), records: p.Records, times: p.Times}
 	if t.at.Sub(h.last.at) < flowEvery {
@@ -53,7 +54,7 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	h.last = t
 }
 
-// rates returns what was done from t to a later moment. What a client takes back counts as nothing.
+// rates returns the rates between t and a later moment. A counter that decreased counts as 0.
 func (t flowTotals) rates(to flowTotals) *holdfastv1.SubtaskFlow {
 	seconds := to.at.Sub(t.at).Seconds()
 	rate := func(from, to uint64) *float64 { return new(float64(max(from, to)-from) / seconds) }
@@ -77,7 +78,7 @@ func (t flowTotals) rates(to flowTotals) *holdfastv1.SubtaskFlow {
 	return f
 }
 
-// with leaves out what the chain does not have, and adds how full its queue is.
+// with removes the rates that do not apply to the chain, and adds how full its queue is.
 func (e *heldEdges) with(f *holdfastv1.SubtaskFlow) *holdfastv1.SubtaskFlow {
 	if e == nil || !e.outputs {
 		f.RecordsOutPerSecond, f.BytesOutPerSecond = nil, nil
@@ -90,7 +91,7 @@ func (e *heldEdges) with(f *holdfastv1.SubtaskFlow) *holdfastv1.SubtaskFlow {
 	return f
 }
 
-// takeFlow returns what the leader is to be told of it, once; nil for nothing. The caller holds mu.
+// takeFlow returns the unreported flow for the leader, or nil. The caller holds mu.
 func (x *session) takeFlow() *internalv1.StreamFlow {
 	f := x.hold.flow.fresh
 	if f == nil {
@@ -107,13 +108,14 @@ type SubtaskFlow struct {
 	// Records were processed.
 	Records uint64
 	Times   *holdfastv1.TaskTimes // nil: unknown
-	// Inputs and Outputs tell that records come from other subtasks, and go there.
+	// Inputs is set if the subtask receives records from other subtasks, and Outputs if it sends records to them.
 	Inputs, Outputs bool
 	Edges           exchange.Counters
 	QueueFill       float64
 	// HottestKey is the share of records that the most frequent key had lately, from 0 to 1.
 	HottestKey float64
-	// WatermarkMs is how far event time has come; nil: not yet anywhere, or the job has none. LateRecords came too late.
+	// WatermarkMs is the watermark, or nil if there is none yet or the job does not use event time. LateRecords counts the late
+	// records.
 	WatermarkMs *int64
 	LateRecords uint64
 	// Functions and Metrics are those of user code, and must not be changed.

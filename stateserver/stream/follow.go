@@ -11,33 +11,34 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 )
 
-// facts are what this node's state says that concerns a stream, read at once.
+// facts is a consistent view of everything in this node's state that concerns a stream.
 type facts struct {
 	jobStatus holdfastv1.JobStatus
 	jobReason *holdfastv1.Error
 	known     bool
-	// superseded: another version of the program has replaced this one, which stands by.
+	// superseded is set if another version of the program has replaced this one, which now stands by.
 	superseded *holdfastv1.Error
 
 	holds   bool
 	subtask coordinator.SubtaskView
 	assignment
-	// restored is what an attempt begins with of its operator states.
+	// restored is the operator state that an attempt starts with.
 	restored []*holdfastv1.RestoredOperatorState
 
-	// watermarks is how the source of the subtask tells the time, nil where it does not.
+	// watermarks is the watermark strategy of the subtask's source, or nil.
 	watermarks *holdfastv1.WatermarkStrategy
-	// time is how far time had come in what its attempt begins from.
+	// time is the event time in the attempt's restore point.
 	time coordinator.RestoredTime
-	// followed: a source of the job follows a sink. written is the time of the one that the source of the subtask follows.
+	// followed is set if any source of the job follows a sink. written is the time of the sink that this subtask's source follows.
 	followed bool
 	written  []coordinator.SinkTime
-	// inFlight is what was on its way between subtasks in the checkpoint that an attempt begins from.
+	// inFlight holds the in-flight records of the checkpoint that an attempt starts from.
 	inFlight []*holdfastv1.InFlight
 
-	// home is where a standby of the job should rather be.
+	// home is the address of the node that a standby of the job should move to.
 	home string
-	// neededHere is how many standbys a region that begins together needs on this node, and neededAt where it needs others.
+	// neededHere is how many standbys a starting region needs on this node. neededAt lists the nodes where it needs further
+	// standbys.
 	neededHere int
 	neededAt   []string
 
@@ -47,17 +48,17 @@ type facts struct {
 	withoutGroups bool
 	// knownSplits are the splits of these sources whose positions are known.
 	knownSplits map[string][]*holdfastv1.Split
-	// splits are those of the subtask beyond its assignment.
+	// splits describes the subtask's splits that were added after its assignment.
 	splits coordinator.SplitsOf
 }
 
-// assignment are the facts that are read once for a token.
+// assignment holds the facts that are read only once for each token.
 type assignment struct {
 	assign *holdfastv1.Assign
 	space  coordinator.Space
 	// operatorStates are declared by the chain.
 	operatorStates []coordinator.DeclaredOperatorState
-	// inputs and outputs are the edges on which records come from other subtasks, and go there.
+	// inputs and outputs are the edges on which the subtask receives and sends records.
 	inputs, outputs []coordinator.EdgeView
 	// unfinished are the states that the end of the input may leave with entries.
 	unfinished []unfinished
@@ -150,7 +151,7 @@ func (x *session) read() (f facts) {
 	return f
 }
 
-// look compares the facts with what the client was told, and tells the rest.
+// look compares the facts with what the client already knows, and sends the differences.
 func (x *session) look() {
 	f := x.read()
 	x.mu.Lock()
@@ -172,7 +173,7 @@ func (x *session) look() {
 		return
 	}
 	if x.hold.opening {
-		return // the client is told of nothing before Assign
+		return // nothing is sent to the client before Assign
 	}
 	if f.subtask.Token == x.hold.token {
 		x.hold.state.decided(f.subtask)
@@ -204,7 +205,7 @@ func (x *session) jobEnded(f facts) {
 	x.end(errJobEnded)
 }
 
-// follows makes the stream hold what the state says it holds.
+// follows makes the stream hold the attempt that the replicated state assigns to it.
 func (x *session) follows(f facts) {
 	switch {
 	case !f.holds && x.hold.subtask != 0:
@@ -214,9 +215,8 @@ func (x *session) follows(f facts) {
 	}
 }
 
-// revoke tells that the subtask is gone. A refused flush, and the Finished of a
-// subtask, take it away by their own entry: then the client is told of that,
-// whether its answer or this comes first.
+// revoke tells the client that it has lost the subtask. A refused flush or a Finished also removes the subtask, through its own log
+// entry. The client then gets that answer instead, whichever is noticed first.
 func (x *session) revoke(f facts) {
 	var v coordinator.SubtaskView
 	x.view(func(view *coordinator.View) { v, _ = view.Subtask(x.hold.subtask) })
@@ -251,8 +251,7 @@ func (x *session) ackThrough(seq uint64) {
 	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{FencingToken: x.hold.token, ThroughSeq: seq}}})
 }
 
-// begin tells of a new token: a resume of the attempt that Hello named, or an
-// assignment.
+// begin tells the client of a new token, either for the attempt that Hello resumed or for a new assignment.
 func (x *session) begin(f facts) {
 	v := f.subtask
 	switch {
@@ -264,8 +263,8 @@ func (x *session) begin(f facts) {
 		x.loadState(f)
 	case x.resuming != 0 && v.Attempt == x.resuming:
 		x.take(f, v.LastSeq+1)
-		// Sent again: a client that waits until its checkpoint is decided
-		// (rule 6.8) may have missed it with the stream.
+		// Send the abort again, because a client that waits for its checkpoint's outcome (rule 6.8) may have lost it with the old
+		// stream.
 		x.hold.barriers.aborted = 0
 		x.push(resumeMessage(v))
 		x.splitsAfterResume(f)

@@ -32,25 +32,24 @@ type getQueue struct {
 type getCall struct {
 	get  *holdfastv1.Get
 	size int64
-	// atLeast is the index that this node must have applied: the token and
-	// everything that was acknowledged on the stream. By then the subtask's
-	// state here is what its client may rely on.
+	// atLeast is the log index that this node must have applied first. It covers the token and everything acknowledged on the
+	// stream, so the local state then includes all that the client relies on.
 	atLeast uint64
 	// after, if set, is a frame that must be applied, too.
 	after *proposedFrame
 	ctx   context.Context
 	came  time.Time
-	// read reads one state; errGone if the attempt is over.
+	// read reads one state. It returns errGone if the attempt has ended.
 	read func(r keysRead, vals *keyedstate.Values) error
-	// due reads timers; errGone if the attempt is over.
+	// due reads timers. It returns errGone if the attempt has ended.
 	due func(state uint32, q timers.Query) (*timers.Due, error)
-	// byPartition: the subtask is co-partitioned.
+	// byPartition is set if the subtask is co-partitioned.
 	byPartition bool
-	// failed is told why the values cannot be read.
+	// failed is called with the reason if the values cannot be read.
 	failed func(err error)
 }
 
-// onGet takes a Get. The caller holds mu.
+// onGet handles a Get. The caller holds mu.
 func (x *session) onGet(g *holdfastv1.Get) {
 	if !x.current(g.FencingToken, "Get") {
 		return
@@ -62,8 +61,8 @@ func (x *session) onGet(g *holdfastv1.Get) {
 	x.hold.state.get(g)
 }
 
-// serve answers Gets in their order, each when this node shows everything that the
-// stream was acknowledged when it came.
+// serve answers Gets in order. Each waits until this node has applied everything that had been acknowledged on the stream when it
+// arrived.
 func (q *getQueue) serve() {
 	for {
 		select {
@@ -78,7 +77,8 @@ func (q *getQueue) serve() {
 	}
 }
 
-// reached waits until this node shows what a Get is to see; false: it never will on this stream.
+// reached waits until this node has applied everything that a Get must see. It returns false if that will never happen on this
+// stream.
 func (q *getQueue) reached(c *getCall) bool {
 	at := c.atLeast
 	if c.after != nil {
@@ -122,7 +122,7 @@ func (q *getQueue) answer(c *getCall) {
 			vals := &keyedstate.Values{MaxBytes: max(room, 1), NowMs: now}
 			err := c.read(r, vals)
 			if errors.Is(err, hosting.ErrGone) {
-				return // follow tells the client what became of the subtask
+				return // follow tells the client what happened to the subtask
 			}
 			if err != nil {
 				c.failed(err)
@@ -150,8 +150,8 @@ func (q *getQueue) turnPage(ctx context.Context, page *holdfastv1.Values) *holdf
 	return &holdfastv1.Values{FencingToken: page.FencingToken, RequestId: page.RequestId, TimeMs: page.TimeMs}
 }
 
-// pushValues waits for room: values are answers that the client asked for, so
-// a slow reader holds up only itself, until the attempt is over.
+// pushValues sends values, and blocks until there is room or the attempt ends. The client asked for these values, so a slow reader
+// delays only itself.
 func (q *getQueue) pushValues(ctx context.Context, v *holdfastv1.Values) {
 	select {
 	case q.values <- &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Values{Values: v}}:

@@ -73,7 +73,7 @@ func (x *hostState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePa
 	})
 }
 
-// applied answers a frame. Of an attempt that is over, follow tells the client what became of it.
+// applied answers a frame. If the attempt has ended, follow tells the client instead.
 func (x *hostState) applied(h held, seq uint64, e *holdfastv1.Error) {
 	if e != nil && (h.ctx.Err() != nil || e.Reason == holdfastv1.ErrorReason_ERROR_REASON_FENCED) {
 		return
@@ -121,8 +121,7 @@ func (x *hostState) get(g *holdfastv1.Get) {
 	})
 }
 
-// getFailed ends the stream of a client that asked for what cannot be, or else the
-// attempt: its state is not to be relied on.
+// getFailed ends the stream if the client's request was invalid. Otherwise it fails the attempt, whose state is then unreliable.
 func (x *hostState) getFailed(h held, g *holdfastv1.Get, err error) {
 	if keyedstate.Refusal(err) || errors.Is(err, byentry.ErrTooLong) {
 		x.fail(badGet(g, err))
@@ -138,11 +137,11 @@ func (x *hostState) getFailed(h held, g *holdfastv1.Get, err error) {
 	x.failAttempt(h, holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, x.state.Failed(err))
 }
 
-// lastSeq: the log knows no seqs of a state on a host.
+// lastSeq returns the sequence number of Finished. The log has no sequence numbers for state on a host.
 func (x *hostState) lastSeq(coordinator.SubtaskView) uint64 { return x.hold.nextSeq - 1 }
 
 func (x *hostState) decided(v coordinator.SubtaskView) { x.state.Decided(v) }
 
 func (x *hostState) letGo(token uint64) {
-	go x.s.cfg.States.LetGo(x.state, token) // it waits for the frame in hand, which may wait for mu
+	go x.s.cfg.States.LetGo(x.state, token) // LetGo waits for the current frame, which may be waiting for mu
 }

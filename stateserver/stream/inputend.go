@@ -11,11 +11,11 @@ import (
 
 // inputEnd says what the windows and joins of a chain do at the end of the input (rule U8).
 type inputEnd struct {
-	// closes is set if they give up all that they hold, because a consumer could not take a result back.
+	// closes is set if they discard all their content, because a consumer could not withdraw a result.
 	closes bool
-	// keeps is set if the job keeps some for a next run.
+	// keeps is set if the job keeps some windows or joins for a next run.
 	keeps bool
-	// closed has those that an earlier run has closed, until a record opens one again.
+	// closed lists the windows that an earlier run has closed, until a record reopens one.
 	closed []*holdfastv1.ClosedWindows
 }
 
@@ -54,7 +54,7 @@ func (t *heldTime) putLastTimes(positions []*holdfastv1.Position) {
 	}
 }
 
-// cutAtEnd is what a cut after the end of the input has of time.
+// cutAtEnd holds the times of a cut after the end of the input.
 type cutAtEnd struct {
 	// through is the latest time for which windows and joins have fired.
 	through int64

@@ -38,7 +38,7 @@ func (x *session) chain() (uids []string) {
 	return uids
 }
 
-// onProbed takes the times and the metrics of a heartbeat. The caller holds mu.
+// onProbed stores the times and the metrics of a heartbeat. The caller holds mu.
 func (x *session) onProbed(p *holdfastv1.SourceProgress) {
 	if len(p.Functions)+len(p.Metrics) == 0 { // an older client
 		return
@@ -56,7 +56,7 @@ func (x *session) metricsNotice() []*holdfastv1.OperatorTotals {
 	return []*holdfastv1.OperatorTotals{{OperatorUid: x.hold.source.operator, Notices: []*holdfastv1.Notice{{Kind: "metrics", Text: probe.TooManyMetrics}}}}
 }
 
-// onSamplesAndLines takes the samples and the log lines of a heartbeat. The caller holds mu.
+// onSamplesAndLines stores the samples and the log lines of a heartbeat. The caller holds mu.
 func (x *session) onSamplesAndLines(h *holdfastv1.Heartbeat) {
 	lines, samples := h.GetLogLines(), h.GetSamples()
 	if len(lines)+len(samples) == 0 {

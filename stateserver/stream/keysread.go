@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// keysRead are keys of one state. Where parts has lengths, an entry of each map is read, or with pages a page.
+// keysRead is a read of some keys of one state. If parts has lengths, it reads one entry of each map or, with pages set, one page.
 type keysRead struct {
 	state   uint32
 	group   int64
@@ -42,11 +42,11 @@ func (r *keysRead) skip(n int) {
 	}
 }
 
-// pageBytes is about how large a page of a list or map is: tables without an order are looked through for each.
+// pageBytes is the approximate size of a page of a list or map. Pages are large because an unordered table is scanned for each one.
 const pageBytes = 2 << 20
 
-// from reads as much as vals has room for. A client that does not know what is divided gets it whole; get is how the others'
-// keys are read.
+// from reads as many values as fit into vals. A client that does not support divided lists and maps gets them whole. get reads the
+// keys for all other clients.
 func (r keysRead) from(st *byentry.State, vals *keyedstate.Values, divided bool) error {
 	if len(r.partLengths) > 0 {
 		return r.partsFrom(st, vals)
@@ -79,7 +79,7 @@ func (r keysRead) partsFrom(st *byentry.State, vals *keyedstate.Values) error {
 	return nil
 }
 
-// whole puts the whole values of divided lists and maps into their places.
+// whole replaces the placeholders of divided lists and maps by their whole values.
 func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 	found, lengths, values := vals.Found, vals.ValueLengths, vals.Values
 	out := keyedstate.Values{MaxBytes: vals.MaxBytes, NowMs: vals.NowMs}
@@ -107,7 +107,7 @@ func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 	return nil
 }
 
-// wholeBytes is the largest list or map that fits into a message for a client that knows no others.
+// wholeBytes is the largest list or map that can be sent whole, to a client that cannot read it by entry.
 const wholeBytes = 3 << 20
 
 // divides reports whether large lists and maps may be kept by entry for this client.

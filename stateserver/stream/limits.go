@@ -22,8 +22,7 @@ import (
 // maxGetSections bounds the sections of a Get.
 const maxGetSections = 1 << 12
 
-// maxGetsOpen and maxGetBytesOpen bound the Gets of a stream that are not
-// answered; one is always taken.
+// maxGetsOpen and maxGetBytesOpen limit the unanswered Gets of a stream. A single Get is always accepted.
 const maxGetsOpen, maxGetBytesOpen = 64, 16 << 20
 
 // maxShownIDs bounds how many ids a message repeats of a client's input.
@@ -45,13 +44,13 @@ type shape struct {
 	timers      map[uint32]string // the names of states that have timers
 	byPartition bool
 	start, end  uint32
-	// splits are those of the subtask; true: positions must name it.
+	// splits holds the subtask's splits. The value is true if every list of positions must include the split.
 	splits map[splitID]bool
 	// order numbers them as SourceTimes does.
 	order map[splitID]int
-	// inputs: its records come from other subtasks.
+	// inputs is set if the subtask's records come from other subtasks.
 	inputs bool
-	// operatorStates are those of the chain.
+	// operatorStates lists the operator states of the chain.
 	operatorStates []coordinator.DeclaredOperatorState
 	// keyed are the operators with keyed state.
 	keyed map[string]bool
@@ -79,8 +78,7 @@ func shapeOf(a *holdfastv1.Assign) shape {
 	return s
 }
 
-// checkFlush refuses a malformed flush before it reaches the log, and tells the
-// size that counts towards the limits.
+// checkFlush refuses a malformed flush before it reaches the log, and returns the size that counts towards the limits.
 func (s shape) checkFlush(f *holdfastv1.Flush, lim *holdfastv1.Limits) (total int, e *holdfastv1.Error) {
 	for i, sec := range f.Sections {
 		where := fmt.Sprintf("Flush seq %d, section %d", f.Seq, i)
@@ -116,8 +114,8 @@ func (s shape) checkFlush(f *holdfastv1.Flush, lim *holdfastv1.Limits) (total in
 	return total, nil
 }
 
-// checkOperands refuses what is no list, map or column of keys where one must be: what
-// reaches the log is of the right form, and may only be of the wrong type.
+// checkOperands refuses operands that are not well-formed lists, maps or columns of keys. Only their type can still be wrong when
+// they reach the log.
 func (s shape) checkOperands(where string, sec *holdfastv1.FlushSection) *holdfastv1.Error {
 	cfg, ok := s.kinds[sec.StateId]
 	if !ok || cfg.Kind == keyedstate.KindValue {
@@ -143,7 +141,7 @@ func (s shape) with(cfg keyedstate.SpaceConfig) shape {
 	return s
 }
 
-// checkKeyTypes refuses types that no keys have, or that are of no keyed state.
+// checkKeyTypes refuses unknown key types, and key types of operators without keyed state.
 func (s shape) checkKeyTypes(types []*holdfastv1.KeyType) *holdfastv1.Error {
 	seen := map[string]bool{}
 	for _, k := range types {
@@ -270,7 +268,7 @@ func checkLengths(where, what string, lengths []uint32, packed []byte, limit uin
 	return nil
 }
 
-// stateIDs lists the numbers of the subtask's states for a person.
+// stateIDs lists the numbers of the subtask's states, for messages.
 func (s shape) stateIDs() string {
 	if len(s.states) == 0 {
 		return "none"

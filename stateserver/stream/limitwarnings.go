@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// nearEvery is how often the state in the log is compared with its limits, and nearPart from where on that is told.
+	// nearEvery is how often the state in the log is compared with its limits. nearPart is the share of a limit at which a warning
+	// is sent.
 	nearEvery = 10 * time.Second
 	nearPart  = 0.8
 )
@@ -48,7 +49,7 @@ func (w *limitWarnings) check() {
 	}
 }
 
-// about returns what is to be told of one state.
+// about returns the warnings about one state.
 func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfastv1.StateId) (notices []string) {
 	limit := uint64(0)
 	for _, d := range space.States {
@@ -84,7 +85,7 @@ func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfa
 	return notices
 }
 
-// nearState names what was told.
+// nearState identifies a warning that was already sent.
 type nearState struct {
 	state uint32
 	what  string

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// metrics are what the streams of a node count and time.
+// metrics holds the counters and histograms of a node's streams.
 type metrics struct {
 	late         map[string]prometheus.Counter // by the name of the frame's message
 	ended        *prometheus.CounterVec
@@ -64,7 +64,7 @@ func endReason(cause error, down bool) string {
 			return info.GetReason()
 		}
 	}
-	return "CLIENT" // what the transport says of a connection that is gone
+	return "CLIENT" // the transport's error for a lost connection
 }
 
 // lateFrame counts a late frame by the name of its message.

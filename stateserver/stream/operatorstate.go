@@ -15,11 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// The operator state of a chain is in its process, and here only on its way: up into
-// an ack, and down to the next attempt.
+// The operator state of a chain lives in its process. It only passes through the host: into an ack, and back to the next attempt.
 
-// takeOperatorState judges what a frame has of operator state. The error ends the
-// stream. What is too large is declined instead. The caller holds mu.
+// takeOperatorState validates the operator state in a frame. An error ends the stream; state that is merely too large declines the
+// checkpoint instead. The caller holds mu.
 func (x *session) takeOperatorState(frame string, states []*holdfastv1.OperatorState, declined *holdfastv1.Error) (p hosting.OperatorStatePart, e *holdfastv1.Error) {
 	if declined != nil {
 		return hosting.OperatorStatePart{Declined: failure.Clip(declined)}, nil
@@ -38,8 +37,8 @@ func (x *session) takeOperatorState(frame string, states []*holdfastv1.OperatorS
 	return hosting.OperatorStatePart{Packed: packed}, nil
 }
 
-// fitsEntry judges a command with operator state of the memory backend. With long names
-// and many positions it may not fit although the state is below its bound.
+// fitsEntry checks that a command with operator state of the memory backend fits into a log entry. With long names and many
+// positions, it may not fit even though the state is within its limit.
 func fitsEntry(c proto.Message) *holdfastv1.Error {
 	n, limit := proto.Size(c), raftstore.MaxPayload-link.CommandOverheadBytes
 	if n <= limit {
@@ -49,7 +48,7 @@ func fitsEntry(c proto.Message) *holdfastv1.Error {
 		fmt.Sprintf("the operator state and the positions of a subtask have %d bytes, at most %d fit into one entry of the log; keep less, use shorter names or another state backend", n, limit))
 }
 
-// operatorState reads what an attempt begins with, as messages.
+// operatorState reads the operator state that an attempt starts with, and returns it as messages.
 func (x *session) operatorState(ctx context.Context, f facts, token uint64) ([]*holdfastv1.RestoredOperatorState, error) {
 	if len(f.operatorStates) == 0 || f.assign.RestoredCheckpointId == 0 {
 		return nil, nil
@@ -61,11 +60,10 @@ func (x *session) operatorState(ctx context.Context, f facts, token uint64) ([]*
 	return restoredMessages(token, states), nil
 }
 
-// restoredBytes is about what the contents of one RestoredOperatorState have.
+// restoredBytes is the approximate size of the contents of one RestoredOperatorState.
 const restoredBytes = 1 << 20
 
-// restoredMessages deals contents out to messages; one that does not fit continues in
-// the next.
+// restoredMessages distributes contents over messages. A content that does not fit continues in the next message.
 func restoredMessages(token uint64, states []*holdfastv1.OperatorState) (out []*holdfastv1.RestoredOperatorState) {
 	room := 0
 	for _, s := range states {
@@ -91,8 +89,8 @@ func inlineHandles(p hosting.OperatorStatePart) []*holdfastv1.StateHandle {
 	return []*holdfastv1.StateHandle{coordinator.InlineOperatorState(p.Packed)}
 }
 
-// putInFlight puts what is on its way to the subtask into the ack of the backend memory. All of it has come: PendingView.InFlight
-// has a bound. The caller holds mu.
+// putInFlight adds the subtask's in-flight records to an ack of the memory backend. They have all arrived, because
+// PendingView.InFlight sets a limit. The caller holds mu.
 func (x logState) putInFlight(r *internalv1.Ready) *holdfastv1.Error {
 	wait := x.hold.edges.inFlight(r.CheckpointId)
 	if wait == nil || r.Declined != nil {
@@ -100,7 +98,7 @@ func (x logState) putInFlight(r *internalv1.Ready) *holdfastv1.Error {
 	}
 	f, err := wait(x.hold.ctx)
 	if err != nil || len(f.Records) == 0 {
-		return nil // the attempt is over, or nothing is
+		return nil // the attempt has ended, or nothing is in flight
 	}
 	packed, err := proto.Marshal(f)
 	if err != nil {
@@ -110,7 +108,7 @@ func (x logState) putInFlight(r *internalv1.Ready) *holdfastv1.Error {
 	return fitsEntry(r)
 }
 
-// putInto puts the part, or why there is none, into the ack of the backend memory.
+// putInto adds the operator state part, or the reason why there is none, to an ack of the memory backend.
 func putInto(r *internalv1.Ready, p hosting.OperatorStatePart) {
 	r.Handles, r.Declined, r.Jitter = inlineHandles(p), p.Declined, link.Jitter()
 	if p.Packed == nil {

@@ -14,16 +14,16 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// heldOutput is what a stream knows of the output of its attempt, for sinks and for other subtasks. session.mu guards it.
+// heldOutput tracks the output of a stream's attempt, both to sinks and to other subtasks. session.mu guards it.
 type heldOutput struct {
 	x *session
-	// host keeps that for sinks; nil: there are none.
+	// host holds the output of the sinks. It is nil if there are none.
 	host *output.Attempt
 	// sinks are the index and the specification of each sink by its number.
 	sinks   map[uint32]outputSink
 	answers outputAnswers
-	// received is the newest output_seq, cuts what it was at the cut of each checkpoint
-	// that is not decided, and covered what it was at that of the newest completed one.
+	// received is the newest output_seq. cuts holds its value at the cut of each undecided checkpoint, and covered its value at the
+	// cut of the newest completed one.
 	received, covered uint64
 	cuts              map[uint64]uint64
 	lastCut           uint64
@@ -82,7 +82,7 @@ func publishedSinks(spec *holdfastv1.JobSpec) map[string]*holdfastv1.SinkSpec {
 	return out
 }
 
-// awaitOutputRoom stops reading a stream whose output the disk does not take.
+// awaitOutputRoom stops reading a stream while the disk cannot keep up with its output.
 func (x *session) awaitOutputRoom() {
 	x.mu.Lock()
 	out, ctx := x.hold.output, x.hold.ctx
@@ -92,7 +92,7 @@ func (x *session) awaitOutputRoom() {
 	}
 }
 
-// onSinkOutput takes a batch. The caller holds mu.
+// onSinkOutput handles a batch of output. The caller holds mu.
 func (x *session) onSinkOutput(f *holdfastv1.SinkOutput) {
 	if !x.current(f.FencingToken, "SinkOutput") {
 		return
@@ -156,7 +156,7 @@ func (out *heldOutput) ready(checkpoint uint64) *holdfastv1.Error {
 	return nil
 }
 
-// completed drops what a completed checkpoint has.
+// completed drops the output that a completed checkpoint covers.
 func (out *heldOutput) completed(checkpoint uint64) {
 	if out == nil {
 		return
@@ -178,7 +178,7 @@ func (out *heldOutput) uncovered() *holdfastv1.Error {
 	return failure.Violation("12.5", fmt.Sprintf("Finished: the output through output_seq %d is in no completed checkpoint, only the output through %d is; wait for a checkpoint that completes after it", out.received, out.covered))
 }
 
-// outputKept answers output that is in the spool.
+// outputKept acknowledges output that is in the spool.
 func (x *session) outputKept(token, through uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -187,7 +187,7 @@ func (x *session) outputKept(token, through uint64) {
 	}
 }
 
-// answered tells the client through where all its output is answered.
+// answered records an acknowledgement, and tells the client up to which number all of its output is acknowledged.
 func (out *heldOutput) answered(by int, through uint64) {
 	if all := out.answers.answered(by, through); all > 0 {
 		out.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_SinkAck{SinkAck: &holdfastv1.SinkAck{
@@ -213,9 +213,9 @@ const (
 	outputMessageBytes = 256 << 10
 )
 
-// outputsInFlight returns the window of a job. Where units must fit into the log, what is on
-// its way must fit beyond what holds answers back. Where records move between subtasks, it is what
-// the exchange has room for.
+// outputsInFlight returns how many unacknowledged output messages a job's client may have. If units must fit into the log, the
+// messages in flight must still fit once acknowledgements are withheld. If records move between subtasks, the limit is that of the
+// exchange.
 func outputsInFlight(view *coordinator.View, jobID string) uint32 {
 	spec, limit := view.Describe(jobID).GetSpec(), maxOutputsInFlight
 	if coordinator.LargestRegion(spec) > 0 {

@@ -1,14 +1,14 @@
 package stream
 
-// Output goes to two places, each of which answers what it got in its order.
+// Output goes to two destinations, each of which acknowledges its messages in order.
 const (
 	bySpool = iota
 	byExchange
 )
 
-// outputAnswers joins their answers: SinkAck covers everything through a number.
+// outputAnswers merges the acknowledgements of both destinations, because SinkAck covers everything up to a number.
 type outputAnswers struct {
-	open    []openOutput // from the first without an answer on
+	open    []openOutput // starts at the oldest unacknowledged output
 	through [2]uint64
 }
 
@@ -20,7 +20,7 @@ type openOutput struct {
 // add notes that an output waits for an answer.
 func (a *outputAnswers) add(seq uint64, by int) { a.open = append(a.open, openOutput{seq, by}) }
 
-// answered takes an answer, and returns through which number all output is answered; 0: that is not news.
+// answered records an acknowledgement. It returns the number up to which all output is acknowledged, or 0 if that has not advanced.
 func (a *outputAnswers) answered(by int, through uint64) (all uint64) {
 	a.through[by] = through
 	for len(a.open) > 0 && a.open[0].seq <= a.through[a.open[0].by] {

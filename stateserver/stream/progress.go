@@ -16,10 +16,10 @@ import (
 // sourceKey names a source of a job.
 type sourceKey struct{ job, operator string }
 
-// sourceProgress is what the client said last of the source of the attempt that a stream holds.
+// sourceProgress is the client's latest report on the source of the attempt that a stream holds.
 type sourceProgress struct {
 	operator string
-	// resumed: records were counted on another stream before.
+	// resumed is set if an earlier stream has already counted records of this attempt.
 	resumed, heard bool
 	records        uint64
 	failed         uint64
@@ -27,7 +27,7 @@ type sourceProgress struct {
 	lag            *uint64
 }
 
-// onProgress takes how far the client is. The caller holds mu.
+// onProgress handles the client's progress report. The caller holds mu.
 func (x *session) onProgress(p *holdfastv1.SourceProgress) {
 	if p == nil || x.hold.subtask == 0 || p.Attempt != x.hold.attempt {
 		return
@@ -42,7 +42,7 @@ func (x *session) onProgress(p *holdfastv1.SourceProgress) {
 	x.measure(p)
 }
 
-// onInHand takes which record the attempt has in hand; nil: none, or it does not say so. The caller holds mu.
+// onInHand records the attempt's current record. r is nil if there is none, or the client does not report it. The caller holds mu.
 func (x *session) onInHand(r *holdfastv1.RecordPlace, attempt uint64) {
 	if x.hold.subtask == 0 || attempt != x.hold.attempt || proto.Equal(r, x.hold.inHand) {
 		return
@@ -50,7 +50,7 @@ func (x *session) onInHand(r *holdfastv1.RecordPlace, attempt uint64) {
 	x.hold.inHand, x.hold.inHandSince = r, time.Now()
 }
 
-// inHand returns what the leader is told of it, nil for nothing.
+// inHand returns the attempt's current record for the leader, or nil.
 func (x *session) inHand() *internalv1.RecordInHand {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -75,11 +75,11 @@ func (h *Sessions) countRecords(of sourceKey, n recordCounts) {
 // Source is the progress of this host's subtasks in one source of a job.
 type Source struct {
 	JobID, Operator string
-	// Records were processed while streams of it were on this host without a gap.
+	// Records counts the records processed since this host has continuously had streams of the source.
 	Records uint64
-	// Failed are those of them that failed and were skipped, or sent to a dead-letter topic.
+	// Failed counts the records that failed and were skipped or sent to a dead-letter topic.
 	Failed uint64
-	// Lag is the sum of what is known, nil if nothing is.
+	// Lag is the sum of the known lags, or nil if none is known.
 	Lag *uint64
 }
 

@@ -45,7 +45,7 @@ func (x *session) recv(stream holdfastv1.OperatorService_RunServer) {
 	}
 }
 
-// handle judges one message. The caller holds mu.
+// handle validates and dispatches one message. The caller holds mu.
 func (x *session) handle(m *holdfastv1.OperatorMessage) {
 	switch f := m.GetMessage().(type) {
 	case *holdfastv1.OperatorMessage_Heartbeat:
@@ -138,8 +138,8 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 	x.hold.state.ready(f, state)
 }
 
-// onEndOfInput tells the leader, with the next report, that the subtask waits for its
-// last checkpoint. What completed before the stream took the attempt is past.
+// onEndOfInput tells the leader, with the next report, that the subtask waits for its last checkpoint. Checkpoints that completed
+// before the stream took the attempt do not count.
 func (x *session) onEndOfInput(f *holdfastv1.EndOfInput) {
 	if !x.current(f.FencingToken, "EndOfInput") {
 		return
@@ -196,7 +196,7 @@ func (x *session) onFailed(f *holdfastv1.Failed) {
 		x.fail(failure.Violation("8.1", "Failed: error and failure_class must be set"))
 		return
 	}
-	// Not its message: it is the program's, and may hold anything.
+	// Do not log the error's message, which comes from the program and may contain anything.
 	x.log.Warn("an attempt failed", "token", f.FencingToken, "class", f.FailureClass.String(), "reason", coordinator.ReasonName(f.Error.Reason))
 	x.submit(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 		SubtaskId: x.hold.subtask, FencingToken: f.FencingToken, FailureClass: f.FailureClass, Error: failure.Clip(f.Error),
@@ -204,7 +204,8 @@ func (x *session) onFailed(f *holdfastv1.Failed) {
 	}}})
 }
 
-// failedRecord returns the record with which user code failed, if the client names one. Below cluster version 6 none behind an edge counts.
+// failedRecord returns the record on which user code failed, if the client names one. Below cluster version 6, records downstream
+// of an edge are ignored.
 func failedRecord(f *holdfastv1.Failed, version uint32) *holdfastv1.RecordPlace {
 	m := f.Error.GetMetadata()
 	partition, err := strconv.ParseUint(m["partition"], 10, 32)
@@ -215,8 +216,8 @@ func failedRecord(f *holdfastv1.Failed, version uint32) *holdfastv1.RecordPlace 
 	return &holdfastv1.RecordPlace{Topic: m["topic"], Partition: uint32(partition), Offset: offset, OperatorUid: m["source"]}
 }
 
-// onSplitsFound takes the answer to a question that this stream was asked. Another
-// one is late (its stream broke) and is dropped.
+// onSplitsFound handles the answer to a discovery request of this stream. An answer to a request on an earlier, broken stream is
+// dropped.
 func (x *session) onSplitsFound(f *holdfastv1.SplitsFound) {
 	switch {
 	case f.RequestId > firstSought:

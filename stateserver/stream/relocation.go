@@ -14,7 +14,8 @@ type relocation struct {
 	x *session
 	// sentAway is set once the client was asked, for whatever reason.
 	sentAway atomic.Bool
-	// sentHome: it was asked to go where the state of its job is. drained: it was told that this node stops.
+	// sentHome is set once the client was asked to go to the node with its job's state. drained is set once it was told that this
+	// node is stopping.
 	sentHome, drained bool
 	// standsSince is when the stream was first seen to be a standby that may have to leave.
 	standsSince time.Time
@@ -54,15 +55,14 @@ func (r *relocation) leaveIfDraining(f facts) {
 	}
 }
 
-// goHome asks a standby that cannot get anything here to go where the state of a
-// waiting subtask is.
+// goHome asks a standby that cannot get a subtask here to move to the node that has the state of a waiting subtask.
 func (r *relocation) goHome(f facts) {
 	if r.sentHome {
 		return
 	}
 	to := f.home
 	if to == "" && len(f.neededAt) > 0 && r.x.s.sessions.rank(r.x) >= f.neededHere && r.hasStood() {
-		// No node knows who else goes where, so chance lets them spread in the end.
+		// No node knows where other streams are going, so a random choice spreads them eventually.
 		to = f.neededAt[rand.IntN(len(f.neededAt))]
 	}
 	if to == "" {

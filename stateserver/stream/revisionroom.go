@@ -17,7 +17,7 @@ const (
 	roomPart  = 0.6
 )
 
-// Why closed windows are given up, and what gives them room.
+// The reasons why closed windows are discarded, each with advice on making room.
 const (
 	stateIsFull = "the state is near state.memory.max-size or its quota. Use a state backend with more room (state.backend.type: rocksdb)"
 	keyIsFull   = "one key has too many of them, or too large ones, which no state backend changes. Raise the idleness of the source, " +
@@ -90,7 +90,8 @@ func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
 	return full
 }
 
-// giveUp moves data time up to a watermark, and says why. After the end of the input nothing grows any more, so nothing is given up.
+// giveUp moves data time up to a watermark, which discards closed windows, and reports why. It does nothing after the end of the
+// input, when the state cannot grow.
 func (r *revisionRoom) giveUp(to watermark.Mark, why string) {
 	if len(r.operators) == 0 || to.DataTime() == to.Time || to.Time == watermark.End {
 		return

@@ -35,32 +35,31 @@ func (o *Service) helloTimeout() time.Duration {
 	return min(helloTimeout, o.cfg.SessionTimeout)
 }
 
-// maxUIDs and maxUIDBytes bound Hello, which the leader is told of.
+// maxUIDs and maxUIDBytes limit the operator uids in Hello, which are reported to the leader.
 const maxUIDs, maxUIDBytes = coordinator.MaxOperators, 128
 
-// resumePause is how long a resume waits that proposed an old token.
+// resumePause is how long a resume waits before retrying after it proposed an outdated token.
 const resumePause = 20 * time.Millisecond
 
-// lastWord bounds the wait for a client that does not read to take what is
-// queued for it.
+// lastWord limits how long an ending stream waits for the client to read its queued messages.
 const lastWord = time.Second
 
 var errJobEnded = errors.New("the job ended")
 
 // Config holds the settings and dependencies of the stream service.
 type Config struct {
-	// HeartbeatInterval and SessionTimeout are told to operator processes.
+	// HeartbeatInterval and SessionTimeout are sent to workers.
 	HeartbeatInterval, SessionTimeout time.Duration
 	// States and Spools have the working state and the output of attempts on this host.
 	States *hosting.States
 	Spools *output.Spools
 	// Exchange moves records between subtasks.
 	Exchange *exchange.Exchange
-	// Unfit tells why this node cannot serve operators now, nil if it can.
+	// Unfit returns why this node cannot serve workers now, or nil if it can.
 	Unfit func() *holdfastv1.Error
-	// AwaitCaughtUp waits a little for a node that has just started; it tells that it has not caught up.
+	// AwaitCaughtUp waits briefly for a newly started node to catch up with the log, and returns an error if it has not.
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
-	// FindJob asks the leader for a job. The error says that there is none.
+	// FindJob asks the leader for a job. It returns an error if the job does not exist.
 	FindJob func(ctx context.Context, job string) (id string, err error)
 	Logger  *slog.Logger
 }
@@ -114,12 +113,11 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	}()
 	go x.recv(stream)
 	go x.gets.serve()
-	// Not before it is settled: a stream that the leader hears of and that holds
-	// nothing is a standby, and would be given a second subtask.
+	// Settle the resume before the leader hears of the stream. Otherwise the stream would look like a standby, and be given a
+	// second subtask.
 	x.resume()
-	// A stream that ended before its resume was settled has no more to say: what
-	// the log makes of the proposal, the client learns on its next stream. A look at
-	// the state would find the attempt not held and call it over.
+	// Send nothing if the stream ended before its resume was settled; the client learns the outcome on its next stream. Reading the
+	// state now would wrongly report the attempt as ended.
 	if x.ctx.Err() == nil {
 		o.sessions.add(x)
 		defer o.sessions.remove(x)
@@ -233,8 +231,8 @@ func (o *Service) welcome(x *session) *holdfastv1.HostMessage {
 	return &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Welcome{Welcome: w}}
 }
 
-// send writes what is queued until the stream ends; then what is left, so that
-// the last word reaches the client.
+// send writes queued messages until the stream ends. It then writes the remaining ones, so that the final message reaches the
+// client.
 func (x *session) send(stream holdfastv1.OperatorService_RunServer) {
 	for {
 		var m *holdfastv1.HostMessage
@@ -278,9 +276,8 @@ func (x *session) cause() error {
 	return status.Error(codes.Unavailable, err.Error())
 }
 
-// giveUp tells the log that an attempt is over of which its own operator says that
-// the stream broke, so that the subtask need not wait for its host to be missed. An
-// error is that the log was not reached: the client says so again.
+// giveUp tells the log that an attempt has ended because its own worker reports a broken stream, so the subtask need not wait for
+// its host to time out. An error means that the log was not reached; the client will then report it again.
 func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfastv1.Error {
 	if v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 		return nil
@@ -295,9 +292,8 @@ func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfa
 	return e
 }
 
-// resume settles Hello.resume: the attempt moves to this stream, or the client
-// is told what is current. It proposes with the token that this node shows and
-// tries again while that lags.
+// resume handles Hello.resume: either the attempt moves to this stream, or the client learns the current token. It proposes with
+// the token that this node has applied, and retries while that is outdated.
 func (x *session) resume() {
 	attempt := x.hello.GetResume().GetAttempt()
 	if attempt == 0 {
@@ -313,11 +309,10 @@ func (x *session) resume() {
 		var v coordinator.SubtaskView
 		x.view(func(view *coordinator.View) { v, _ = view.SubtaskOfInstance(x.jobID, x.hello.InstanceId) })
 		if v.Attempt == attempt && v.Refusal != nil {
-			v = coordinator.SubtaskView{} // over, though no other has begun
+			v = coordinator.SubtaskView{} // the attempt has ended, although no other has begun
 		}
 		if v.Attempt == attempt && !v.Resumable {
-			// Its working state, or its spool, belongs to the stream that broke: another one gets the
-			// subtask by a new attempt.
+			// The attempt's working state or spool belongs to the broken stream, so the subtask needs a new attempt.
 			if e := x.giveUp(ctx, v); e != nil {
 				x.fail(e)
 				return
@@ -346,7 +341,7 @@ func (x *session) resume() {
 		case holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED:
 			return
 		case holdfastv1.ErrorReason_ERROR_REASON_FENCED:
-			// This node now shows at least what the log judged by.
+			// This node has now applied the state on which the log based its answer.
 			select {
 			case <-time.After(resumePause):
 			case <-ctx.Done():

@@ -23,8 +23,7 @@ import (
 // does not read ends.
 const outgoingQueue = 1024
 
-// tokensKept is how many old tokens of a stream are remembered, so that late
-// frames are told from invented ones.
+// tokensKept is how many old tokens of a stream are remembered, to distinguish late frames from frames with invalid tokens.
 const tokensKept = 64
 
 // Node is the part of a node that streams depend on.
@@ -32,7 +31,7 @@ type Node interface {
 	ID() string
 	ClusterID() string
 	ClusterVersion() uint32
-	// Read, Watch and WaitApplied are of what the log has made here so far.
+	// Read, Watch and WaitApplied concern the state that this node has applied so far.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Watch(jobID string) (changes <-chan struct{}, cancel func())
 	WaitApplied(ctx context.Context, index uint64) error
@@ -40,15 +39,15 @@ type Node interface {
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Submit(ctx context.Context, command []byte, done func(link.Answer))
 	Now() time.Time
-	// Context ends when the node stops serving, which waits for what Go runs.
+	// Context ends when the node stops serving. The node then waits for the goroutines started with Go.
 	Context() context.Context
 	Go(f func())
 }
 
 // session is one operator stream on this host.
 //
-// Three goroutines serve it: recv reads and judges frames, follow turns facts
-// of this node's state into messages, send writes. They share what mu guards.
+// Three goroutines serve a session: recv reads and validates frames, follow turns this node's state into messages, and send writes
+// them. They share the fields that mu guards.
 type session struct {
 	s       *Service
 	node    Node
@@ -67,17 +66,17 @@ type session struct {
 	moves  relocation
 	// stopped is set if the client closed the stream without being asked to leave.
 	stopped atomic.Bool
-	// assignment is that of the newest token. It belongs to the goroutine of follow.
+	// assignment describes the newest token. Only the goroutine of follow uses it.
 	assignment assignment
 
 	mu     sync.Mutex
-	silent int // beats of follow since something was heard
+	silent int // beats of follow since the client last sent something
 	hold   held
 	// tokens are those that this stream was given, newest last.
 	tokens []uint64
-	// agent is the name of the one to which the stream belongs, "" for none.
+	// agent is the name of the agent that the stream belongs to, or "".
 	agent string
-	// sought are questions where a source continues, with who waits for the answer.
+	// sought maps open seek requests to the channels that wait for their answers.
 	sought      map[uint64]chan<- *holdfastv1.SplitsFound
 	soughtCount uint64
 	// resuming is the attempt that Hello.resume named, until it is settled.
@@ -96,26 +95,26 @@ type held struct {
 	cancel         context.CancelFunc
 
 	nextSeq uint64 // the seq that the next frame must have
-	flying  window // frames that the client was not told of
+	flying  window // frames that are not acknowledged to the client yet
 	ackedAt uint64 // highest index of an answer to this stream
 
 	checkpoints bool // the job has them
 	barriers    barriers
-	// atEnd: the input is at its end, after the barrier of checkpoint endAfter.
+	// atEnd is set once the input has ended, which was after the barrier of checkpoint endAfter.
 	atEnd    bool
 	endAfter uint64
-	// begunAfter had completed when the stream took the attempt.
+	// begunAfter is the newest checkpoint that had completed when the stream took the attempt.
 	begunAfter uint64
-	// begunMs is when the client was given it; 0: it was not yet.
+	// begunMs is when the attempt was sent to the client, or 0 if it has not been sent yet.
 	begunMs int64
-	// toldSplits counts those of the subtask that the client was told of.
+	// toldSplits counts the subtask's splits that the client knows.
 	toldSplits int
 	discovery  discovery
 	source     sourceProgress
 	index      uint32 // of the subtask
 	flow       flow
 	probed     probed
-	// inHand is the record that the client said it takes, if it says so.
+	// inHand is the record that the client reports it is processing, if it reports records.
 	inHand      *holdfastv1.RecordPlace
 	inHandSince time.Time
 
@@ -126,7 +125,7 @@ type held struct {
 	unfinished []unfinished
 
 	state workingState
-	// opening: the state is not there yet, and the client is told of nothing.
+	// opening is set while the state is being opened. Nothing is sent to the client meanwhile.
 	opening bool
 	// restore measures the opening.
 	restore *storage.Meter
@@ -185,7 +184,7 @@ func (x *session) end(cause error) { x.cancel(cause) }
 
 func (x *session) fail(e *holdfastv1.Error) { x.end(failure.Status(e)) }
 
-// push queues a message down.
+// push queues a message for the client.
 func (x *session) push(m *holdfastv1.HostMessage) {
 	select {
 	case x.out <- m:
@@ -220,8 +219,8 @@ func (x *session) take(f facts, nextSeq uint64) {
 	}
 }
 
-// drop makes the stream a standby. Proposals under way are given up: if they
-// were applied, the log has judged them by their token. The caller holds mu.
+// drop makes the stream a standby. Pending proposals are abandoned; the log checks their tokens if they are still applied. The
+// caller holds mu.
 func (x *session) drop() {
 	if x.hold.cancel != nil {
 		x.hold.cancel()
@@ -239,10 +238,8 @@ func (x *session) drop() {
 // has reports whether the stream still holds the attempt with a token. The caller holds mu.
 func (x *session) has(token uint64) bool { return x.hold.subtask != 0 && x.hold.token == token }
 
-// current reports whether a frame is of the attempt that the stream holds. One
-// with an older token of this stream is late and dropped; one with a token
-// that was never given out, or is not remembered any more, ends the stream. The
-// caller holds mu.
+// current reports whether a frame belongs to the attempt that the stream holds. A frame with an older token of this stream is late,
+// and is dropped. A frame with an unknown or forgotten token ends the stream. The caller holds mu.
 func (x *session) current(token uint64, frame string) bool {
 	if x.has(token) {
 		return true
@@ -266,9 +263,8 @@ func (x *session) unknownToken(token uint64) string {
 	return "this stream was never given its fencing token"
 }
 
-// window takes room for a frame with a seq. Size is what the client counts at least:
-// keys, values and overhead of a flush, the operator state of other frames. The caller
-// holds mu.
+// window reserves room for a frame with a seq. size is the least that the client counts for the frame: the keys, values and
+// overhead of a flush, or the operator state of other frames. The caller holds mu.
 func (x *session) window(seq uint64, size int, frame string) bool {
 	h := &x.hold
 	switch {
@@ -285,8 +281,8 @@ func (x *session) window(seq uint64, size int, frame string) bool {
 	return true
 }
 
-// answered tells the client what became of a frame with a seq. judged: the log has ended the attempt with the
-// refusal; else this host fails it.
+// answered sends the client the result of a frame with a seq. judged is set if a refusal has already ended the attempt in the log;
+// otherwise this host fails the attempt.
 func (x *session) answered(h held, seq uint64, a link.Answer, judged bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -14,8 +14,7 @@ import (
 // exitedKept is how long a host repeats that a process is gone, or has closed its stream.
 const exitedKept = time.Minute
 
-// maxExited bounds the processes of which that is repeated; of one more it is
-// noticed by its streams.
+// maxExited limits how many exited processes are reported. The exit of any further process is detected through its streams.
 const maxExited = 1024
 
 // Sessions are the operator streams of this host.
@@ -28,16 +27,16 @@ type Sessions struct {
 	byID     map[string]*session
 	exited   map[string]time.Time       // process id: when it was reported
 	stopped  map[string]time.Time       // session id: when its client closed it
-	claims   map[claim]*session         // who asks for the splits of a source
-	records  map[sourceKey]recordCounts // processed on this host, of sources with a stream here
-	inHand   map[string]ended           // by session id: what streams had in hand when they ended
+	claims   map[claim]*session         // the session that discovers the splits of each source
+	records  map[sourceKey]recordCounts // records processed on this host, for sources with a stream here
+	inHand   map[string]ended           // by session id: the current records of streams that ended
 	lately   map[string]time.Time       // instance id: when it was last seen to have a stream here
 	draining atomic.Int32
 }
 
 type claim struct{ job, operator string }
 
-// ended is what a stream had in hand when it ended.
+// ended holds the record that a stream was processing when it ended.
 type ended struct {
 	inHand *internalv1.RecordInHand
 	at     time.Time
@@ -71,7 +70,7 @@ func (h *Sessions) rank(s *session) (n int) {
 	return n
 }
 
-// remove forgets a stream. What it was asked for is asked of another.
+// remove forgets a stream. Its open discovery requests go to another stream.
 func (h *Sessions) remove(s *session) {
 	h.mu.Lock()
 	delete(h.byID, s.id)
@@ -97,7 +96,7 @@ func (h *Sessions) remove(s *session) {
 	}
 }
 
-// keepInHand remembers which record a stream had in hand when it ended, unless this node has sent it away.
+// keepInHand remembers the record that a stream was processing when it ended, unless this node sent the stream away.
 func (h *Sessions) keepInHand(s *session) {
 	if s.moves.sentAway.Load() {
 		return
@@ -211,7 +210,7 @@ func (h *Sessions) Report(node string) *internalv1.ReportStreamsRequest {
 	return r
 }
 
-// recent forgets what is too old to be repeated, and lists the rest.
+// recent drops the entries that are too old to report again, and lists the rest.
 func recent(since map[string]time.Time) (ids []string) {
 	for id, at := range since {
 		if time.Since(at) > exitedKept {
@@ -230,7 +229,7 @@ func (h *Sessions) Drain() { h.drain(atCheckpoint) }
 // GoAway is like Drain, but waits for no checkpoint.
 func (h *Sessions) GoAway() { h.drain(atOnce) }
 
-// draining is when streams leave a node.
+// draining says when streams must leave a node.
 type draining int32
 
 const (
@@ -250,7 +249,7 @@ func (h *Sessions) drain(when draining) {
 	h.Notify()
 }
 
-// latelyKept is for how long a stream that has left belongs to an agent.
+// latelyKept is how long a stream that has left still belongs to an agent.
 const latelyKept = 10 * time.Minute
 
 // saw notes a slot for Lately, however short its stream may be. Only agents ask for that list.

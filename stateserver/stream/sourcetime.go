@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// sourceOrders are what a source is told beside the time: rules 15.7 and 15.8.
+// sourceOrders holds the instructions that a source gets with a watermark (rules 15.7 and 15.8).
 type sourceOrders struct {
 	pause bool
 	// atEnd is watermark.Source.AtEnd.
@@ -17,12 +17,12 @@ type sourceOrders struct {
 // askEvery is how often the leader is asked while a source waits for its alignment group.
 const askEvery = 100 * time.Millisecond
 
-// orders are those that go with a mark.
+// orders returns the instructions that accompany a watermark.
 func (t *heldTime) orders(m watermark.Mark, now time.Time) sourceOrders {
 	return sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
 }
 
-// alignment returns what the leader is told of a source in an alignment group; nil of others.
+// alignment returns the leader's report for a source in an alignment group, or nil for other sources.
 func (t *heldTime) alignment() *internalv1.StreamAlignment {
 	if t == nil || t.member == nil {
 		return nil
@@ -34,7 +34,7 @@ func (t *heldTime) alignment() *internalv1.StreamAlignment {
 	return a
 }
 
-// align takes how far the slowest source of the alignment group has come.
+// align records the event time of the slowest source in the alignment group.
 func (x *session) align(slowest int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -44,7 +44,7 @@ func (x *session) align(slowest int64) {
 	}
 }
 
-// followSink takes how far time has come for what the sink has written that the source reads.
+// followSink updates the watermark from the written time of the sink that the source follows.
 func (t *heldTime) followSink(f facts) {
 	if t == nil || t.source == nil || len(f.written) == 0 || f.subtask.Token != t.x.hold.token {
 		return
@@ -57,9 +57,9 @@ func (t *heldTime) followSink(f facts) {
 	t.tell()
 }
 
-// cutMark returns the watermark that had been passed on at a cut whose time is at; nil where nobody needs it. A source that follows a sink does,
-// and so does a chain that is split while timers are due. It is idle only if it has been since the cut before: else a writer that has a
-// record now and then would never move time.
+// cutMark returns the watermark that had been passed on at a cut whose time is at, or nil if nothing needs it. A source that
+// follows a sink needs it, and so does a chain that is split while timers are due. The mark is idle only if it has been idle since
+// the previous cut; otherwise a writer with occasional records would never advance time.
 func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
 	if t == nil {
 		return nil

@@ -14,11 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// discovery is the search for splits that were added to a source, which one of its
-// streams is asked for.
+// discovery is the periodic search for new splits of a source, which one of the source's streams performs.
 type discovery struct {
 	x     *session
-	next  time.Time // zero: it is not this stream's
+	next  time.Time // zero if this stream does not search
 	asked uint64    // the request that is not answered, or 0
 	count uint64
 	// holdsTime is set while the source may have splits that nobody reads yet. Event time waits for the search (rule U7).
@@ -32,9 +31,8 @@ func (f *facts) setKnown(uid string, splits []*holdfastv1.Split) {
 	f.knownSplits[uid] = splits
 }
 
-// tellSplits gives the client the splits that it was not told of. A cut that it made
-// before has no position of them, which is right: where a checkpoint has none, reading
-// begins at the split's stored start. The caller holds mu.
+// tellSplits sends the client the splits that it does not know yet. An earlier cut has no positions for them, which is correct: a
+// split without a position is read from its recorded start. The caller holds mu.
 func (x *session) tellSplits(f facts) {
 	h := &x.hold
 	if f.subtask.Token != h.token {
@@ -59,8 +57,8 @@ func (x *session) tellSplits(f facts) {
 		FencingToken: h.token, Splits: add}}})
 }
 
-// splitsAfterResume: which of the added splits the client knows is not known here. It is
-// told of all, and ignores those that it has. The caller holds mu.
+// splitsAfterResume sends the client all added splits, because this stream does not know which ones it has. The client ignores
+// duplicates. The caller holds mu.
 func (x *session) splitsAfterResume(f facts) {
 	x.hold.toldSplits = f.splits.First
 	for _, s := range f.splits.Added {
@@ -68,8 +66,8 @@ func (x *session) splitsAfterResume(f facts) {
 	}
 }
 
-// ask asks the client for splits that were added, when it is time: of a co-partitioned
-// job at once, because its keys are in other partitions then.
+// ask asks the client to look for new splits when a search is due. For a co-partitioned job the first search is immediate, because
+// new partitions would move its keys.
 func (d *discovery) ask(f facts) {
 	every, now := f.splits.Discover, time.Now()
 	switch {
@@ -129,10 +127,10 @@ func (x *session) untilDiscovery() time.Duration {
 	return max(time.Until(d.next), time.Millisecond)
 }
 
-// answer takes the answer to a search for added splits.
+// answer handles the result of a search for new splits.
 func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 	if d.asked != f.RequestId {
-		return // of an attempt that is over
+		return // the answer belongs to an attempt that has ended
 	}
 	d.asked = 0
 	d.x.poke()
@@ -163,7 +161,7 @@ func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 		return
 	}
 	log := d.x.log // d is reset with the attempt
-	// Whatever becomes of it: the next search finds them again.
+	// The result does not matter, because the next search finds the splits again.
 	d.x.node.Submit(d.x.node.Context(), b, func(a link.Answer) {
 		if why := refusalOf(a); why != "" {
 			log.Warn("added partitions are not read", "operator", f.OperatorUid, "splits", fmt.Sprint(len(added)), "why", why)

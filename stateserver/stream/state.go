@@ -19,20 +19,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// workingState is where an attempt has its keyed state: in the log (logState, the backend memory), or on this host
-// (hostState, every other one). The stream gives it the frames that passed the checks which all backends share, in
-// their order and with mu held, so none of the methods waits. What became of a frame with a seq goes to
-// session.answered.
+// workingState holds the keyed state of an attempt: in the log for the memory backend (logState), or on this host for all others
+// (hostState). The stream passes it the frames that have passed the common checks, in order and with mu held, so no method may
+// block. The result of a frame with a seq goes to session.answered.
 type workingState interface {
 	flush(f *holdfastv1.Flush)
-	// ready takes the cut of a checkpoint after every flush before it.
+	// ready cuts a checkpoint after all preceding flushes.
 	ready(f *holdfastv1.CheckpointReady, state hosting.OperatorStatePart)
 	// finish ends the subtask after every frame before it.
 	finish(f *holdfastv1.Finished, state hosting.OperatorStatePart)
 	get(g *holdfastv1.Get)
 	// lastSeq is the seq of Finished, once the subtask has finished.
 	lastSeq(v coordinator.SubtaskView) uint64
-	// decided gives up what is written for a checkpoint that no longer waits for the subtask.
+	// decided abandons the writes for a checkpoint that no longer waits for the subtask.
 	decided(v coordinator.SubtaskView)
 	// letGo is called when the stream no longer has the attempt.
 	letGo(token uint64)
@@ -48,7 +47,7 @@ type logState struct {
 // proposedFrame is a frame on its way through the log.
 type proposedFrame struct {
 	answered chan struct{}
-	index    uint64 // where it is in the log, 0 if that is not known
+	index    uint64 // the frame's log index, or 0 if unknown
 }
 
 func (x *logState) flush(f *holdfastv1.Flush) {
@@ -111,13 +110,13 @@ func (x *logState) proposeFrame(seq uint64, c *internalv1.Command) {
 				crashpoint.Hit(crashpoint.AckAnswered)
 			}
 		}
-		// The entry of a refused flush also ends the attempt; that of a refused end leaves it.
+		// The log entry of a refused flush also ends the attempt, but that of a refused Finish does not.
 		judged := c.GetFinish() == nil || a.Result.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_ATTEMPT_REFUSED
 		x.answered(h, seq, a, judged)
 	})
 }
 
-// get queues a Get. It waits until this node shows everything that the stream was acknowledged.
+// get queues a Get. The Get waits until this node has applied everything that was acknowledged on the stream.
 func (x *logState) get(g *holdfastv1.Get) {
 	size, waiting := int64(proto.Size(g)), x.gets.bytes.Load()
 	if len(x.gets.calls) == cap(x.gets.calls) || waiting > 0 && waiting+size > maxGetBytesOpen {
@@ -127,7 +126,7 @@ func (x *logState) get(g *holdfastv1.Get) {
 	x.gets.bytes.Add(size)
 	var after *proposedFrame
 	if slices.ContainsFunc(g.Sections, func(sec *holdfastv1.KeySection) bool { return sec.Due != nil }) {
-		after = x.newest // the client has no working copy of its timers, which would show what is under way
+		after = x.newest // the client has no working copy of its timers, so the read must see its unacknowledged flushes
 	}
 	subtask, divides := x.hold.subtask, x.divides()
 	log := func(read func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error) error {
@@ -172,6 +171,6 @@ func (x *logState) readLog(subtask, token uint64, read func(st keyed.Subtask, cf
 
 func (x *logState) lastSeq(v coordinator.SubtaskView) uint64 { return v.LastSeq }
 
-func (x *logState) decided(coordinator.SubtaskView) {} // the entry of a frame has all that it takes
+func (x *logState) decided(coordinator.SubtaskView) {} // a frame's log entry needs no separate writes
 
 func (x *logState) letGo(uint64) {} // the log keeps it

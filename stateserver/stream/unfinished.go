@@ -19,7 +19,7 @@ type scanner interface {
 type unfinished struct {
 	state    uint32
 	operator string
-	// text has a verb for the number of entries.
+	// text is a format string with one verb, for the number of entries.
 	text string
 }
 
@@ -29,7 +29,7 @@ const (
 	pendingTimers = "timers of processing time that have not fired: %d. Timers of event time fire at the end"
 )
 
-// unfinishedStates picks the windows by count or by the clock, and the program's timers by the clock.
+// unfinishedStates selects the states of count windows, of processing-time windows, and of the program's processing-time timers.
 func unfinishedStates(states []coordinator.SubtaskState) (out []unfinished) {
 	for _, s := range states {
 		w := s.Definition.GetWindows()
@@ -57,7 +57,7 @@ func countUnfinished(states []unfinished, st scanner, subtask uint32) (notices [
 	return notices
 }
 
-// countEntries counts until the end of a state or an error, which whoever writes the state reports.
+// countEntries counts the entries of a state. It stops at an error, which the code that writes the state reports.
 func countEntries(st scanner, state uint32) (n int) {
 	const pageEntries = 4096
 	var after keyedstate.Cursor

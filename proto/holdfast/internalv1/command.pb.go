@@ -22,10 +22,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Command is one entry of the log. Times are the proposer's wall clock and
-// serve display, backoff and the TTL of state; no outcome depends on a clock in
-// Apply.
-// Numbers are only ever added.
+// Command is one entry of the log. Times come from the proposer's wall clock, and are used for display, restart delays
+// and state TTL. Apply never reads a clock. Field numbers are only ever added.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Command:
@@ -707,10 +705,11 @@ type Flush struct {
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Seq          uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	Sections     []*v1.FlushSection     `protobuf:"bytes,4,rep,name=sections,proto3" json:"sections,omitempty"`
-	// For the record of a refusal; by it entries with a TTL have expired, and what the
-	// flush writes is stamped.
+	// The time recorded with a refusal. It also decides which entries with a TTL have expired, and stamps the entries
+	// that the flush writes.
 	TimeMs int64 `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// The client knows lists and maps that are read by entry: what is large becomes one. From cluster version 6 on.
+	// Set if the client can read lists and maps entry by entry, so that large ones may be stored that way. From cluster
+	// version 6 on.
 	Divide        bool `protobuf:"varint,20,opt,name=divide,proto3" json:"divide,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -788,8 +787,8 @@ func (x *Flush) GetDivide() bool {
 	return false
 }
 
-// Ready takes its seq like a flush and, if checkpoint n is pending and this
-// subtask has not acked it, is the ack and the cut.
+// Ready consumes a sequence number like a flush. If its checkpoint is pending and the subtask has not acked it, Ready
+// is the ack, and marks the state that the checkpoint contains.
 type Ready struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -800,7 +799,7 @@ type Ready struct {
 	TimeMs       int64                  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// What the host measured. For display only.
 	Times *v1.SubtaskCheckpointTimes `protobuf:"bytes,7,opt,name=times,proto3" json:"times,omitempty"`
-	// The operator state, inline; none where the job has none.
+	// The operator state, inline. Empty if the job has none.
 	Handles []*v1.StateHandle `protobuf:"bytes,8,rep,name=handles,proto3" json:"handles,omitempty"`
 	// The subtask cannot take part: the checkpoint is aborted with this reason.
 	Declined *v1.Error `protobuf:"bytes,9,opt,name=declined,proto3" json:"declined,omitempty"`
@@ -808,7 +807,7 @@ type Ready struct {
 	Jitter float64 `protobuf:"fixed64,10,opt,name=jitter,proto3" json:"jitter,omitempty"`
 	// As in CheckpointReady. From cluster version 6 on.
 	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// From the start of the attempt to the cut. From cluster version 8 on.
+	// The counts from the start of the attempt to the barrier. From cluster version 8 on.
 	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -928,19 +927,19 @@ func (x *Ready) GetTotals() []*v1.OperatorTotals {
 	return nil
 }
 
-// AckCheckpoint is the ack of a subtask whose working state is on its host. It has
-// the token and no seq: the order of flushes and cut is the stream's.
+// AckCheckpoint is the ack of a subtask whose working state is on its host. It has no sequence number, because the
+// stream orders flushes and checkpoints.
 type AckCheckpoint struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Positions    []*v1.Position         `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
-	// After those of the parts before it.
+	// These handles follow those in the preceding AckPart entries.
 	Handles []*v1.StateHandle `protobuf:"bytes,5,rep,name=handles,proto3" json:"handles,omitempty"`
 	// Number of AckPart entries that came before it.
 	Parts uint32 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
-	// The completed checkpoint some of whose files are used again; 0: none.
+	// The completed checkpoint whose files this ack shares, or 0.
 	BaseCheckpointId uint64                     `protobuf:"varint,7,opt,name=base_checkpoint_id,json=baseCheckpointId,proto3" json:"base_checkpoint_id,omitempty"`
 	StateBytes       uint64                     `protobuf:"varint,8,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	FlushedBytes     uint64                     `protobuf:"varint,9,opt,name=flushed_bytes,json=flushedBytes,proto3" json:"flushed_bytes,omitempty"`
@@ -1095,9 +1094,9 @@ func (x *AckCheckpoint) GetRuns() []*HandleRun {
 // HandleRun stands for consecutive handles of an ack's base.
 type HandleRun struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The position of the first one among all handles of the ack.
+	// The position of the run's first handle among all handles of the ack.
 	At uint32 `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
-	// Its position among the state backend's handles in the base.
+	// The position of that handle among the state backend's handles in the base.
 	From          uint32 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1163,8 +1162,8 @@ type AckPart struct {
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Part         uint32                 `protobuf:"varint,4,opt,name=part,proto3" json:"part,omitempty"`
-	// A large inline handle may be cut: it goes on in the first handle of the next
-	// part, or of the ack, which has the same name.
+	// A large inline handle may be split. It continues in the first handle of the next part or of the ack, under the same
+	// name.
 	Handles       []*v1.StateHandle `protobuf:"bytes,5,rep,name=handles,proto3" json:"handles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1235,15 +1234,15 @@ func (x *AckPart) GetHandles() []*v1.StateHandle {
 	return nil
 }
 
-// AckOutput is what a subtask put out for its sinks of the guarantee EXACTLY_ONCE since
-// the newest completed checkpoint. A checkpoint needs it besides the ack.
+// AckOutput holds the output of a subtask's EXACTLY_ONCE sinks since the newest completed checkpoint. A checkpoint
+// needs it in addition to the ack of the state.
 type AckOutput struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Numbered from 0. A large inline content may be cut: it goes on in the first output
-	// of the next part, which has the same sink.
+	// Parts are numbered from 0. A large inline content may be split; it continues in the first output of the next part,
+	// for the same sink.
 	Part uint32 `protobuf:"varint,4,opt,name=part,proto3" json:"part,omitempty"`
 	// One for each such sink of the chain, in the order of the specification.
 	Outputs       []*SinkOutputHandle `protobuf:"bytes,5,rep,name=outputs,proto3" json:"outputs,omitempty"`
@@ -1409,7 +1408,7 @@ type AssignPublishers struct {
 	JobId   string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Targets []*PublisherTarget     `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
 	TimeMs  int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// The leader's sink.backlog.max-size; 0: unchanged. From cluster version 9 on.
+	// The leader's sink.backlog.max-size. 0 leaves the limit unchanged. From cluster version 9 on.
 	MaxBacklogBytes uint64 `protobuf:"varint,4,opt,name=max_backlog_bytes,json=maxBacklogBytes,proto3" json:"max_backlog_bytes,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1547,7 +1546,7 @@ type RecordSink struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	JobId  string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	SinkId string                 `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
-	// Of its assignment. An old one is refused.
+	// The token of the publisher's assignment. An old token is refused.
 	Token uint64 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	// Types that are valid to be assigned to What:
 	//
@@ -1703,7 +1702,7 @@ type isRecordSink_What interface {
 }
 
 type RecordSink_Opened struct {
-	// The marker of the beginning is written.
+	// The sink's initial marker is written.
 	Opened bool `protobuf:"varint,4,opt,name=opened,proto3,oneof"`
 }
 
@@ -1719,7 +1718,7 @@ type RecordSink_Closed struct {
 }
 
 type RecordSink_Problem struct {
-	// It cannot go on by itself. Without a reason: it can again.
+	// Why the publisher cannot continue by itself. An error without a reason clears the problem.
 	Problem *v1.Error `protobuf:"bytes,7,opt,name=problem,proto3,oneof"`
 }
 
@@ -1738,7 +1737,7 @@ func (*RecordSink_Problem) isRecordSink_What() {}
 
 func (*RecordSink_Packed) isRecordSink_What() {}
 
-// ResolveSink is a person's answer where the marker of a sink is gone.
+// ResolveSink holds the user's statement of what a sink's lost marker said.
 type ResolveSink struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -1821,7 +1820,7 @@ type RedirectSink struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	JobId  string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	SinkId string                 `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
-	// What it has from now on.
+	// The sink's new specification.
 	Spec *v1.SinkSpec `protobuf:"bytes,3,opt,name=spec,proto3" json:"spec,omitempty"`
 	// See RedirectSinkRequest.
 	AcceptRepeated bool   `protobuf:"varint,4,opt,name=accept_repeated,json=acceptRepeated,proto3" json:"accept_repeated,omitempty"`
@@ -1989,16 +1988,16 @@ func (x *DiscardOutput) GetTimeMs() int64 {
 	return 0
 }
 
-// LoadState fills the state in the log of a subtask that begins from a savepoint.
-// Chunks are numbered from 1 in each attempt; one that was taken changes nothing.
-// With a backend on hosts there is one empty chunk, which says that the state is open.
+// LoadState loads the state of a subtask that starts from a savepoint into the log. Chunks are numbered from 1 in each
+// attempt, and a repeated chunk changes nothing. With a backend on hosts there is one empty chunk, which says that the
+// state is open.
 type LoadState struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Chunk        uint64                 `protobuf:"varint,3,opt,name=chunk,proto3" json:"chunk,omitempty"`
 	Sections     []*v1.FlushSection     `protobuf:"bytes,4,rep,name=sections,proto3" json:"sections,omitempty"`
-	// The state is whole; the client may begin.
+	// Set on the last chunk: the state is complete, and the client may start.
 	Last          bool `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2078,7 +2077,7 @@ type FilesDeleted struct {
 	Directory bool `protobuf:"varint,3,opt,name=directory,proto3" json:"directory,omitempty"`
 	// The snapshot that the job was restored from, and claimed, is gone.
 	Restored bool `protobuf:"varint,4,opt,name=restored,proto3" json:"restored,omitempty"`
-	// The managed topics of the job are gone, or stay for good. From cluster version 6 on.
+	// The managed topics of the job are deleted, or are kept permanently. From cluster version 6 on.
 	Topics        bool `protobuf:"varint,60,opt,name=topics,proto3" json:"topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2155,7 +2154,7 @@ type RecordExport struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	JobId        string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Of the savepoint, not of the checkpoint itself.
+	// Set if the export was the savepoint, not the checkpoint's own metadata.
 	Savepoint     bool      `protobuf:"varint,3,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
 	Path          string    `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"`
 	Error         *v1.Error `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
@@ -2244,7 +2243,7 @@ type LoseHost struct {
 	Incarnation string                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Error       *v1.Error              `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	TimeMs      int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Homes that were made at a higher index are not meant.
+	// Homes that were created at a higher log index are not affected.
 	Through       uint64 `protobuf:"varint,5,opt,name=through,proto3" json:"through,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2315,7 +2314,7 @@ func (x *LoseHost) GetThrough() uint64 {
 	return 0
 }
 
-// Finish takes its seq like a flush and ends the subtask.
+// Finish consumes a sequence number like a flush, and ends the subtask.
 type Finish struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -2323,7 +2322,7 @@ type Finish struct {
 	Seq          uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	Positions    []*v1.Position         `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
 	TimeMs       int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Of a backend on hosts: the last state. It has no seq then. Of memory: the
+	// With a backend on hosts, the final state; the command then has no sequence number. With the memory backend, the
 	// operator state, inline.
 	Handles    []*v1.StateHandle `protobuf:"bytes,6,rep,name=handles,proto3" json:"handles,omitempty"`
 	StateBytes uint64            `protobuf:"varint,7,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
@@ -2681,19 +2680,19 @@ type BeginCheckpoint struct {
 	JobId   string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Trigger v1.CheckpointTrigger   `protobuf:"varint,2,opt,name=trigger,proto3,enum=holdfast.v1.CheckpointTrigger" json:"trigger,omitempty"`
 	TimeMs  int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Of a manual trigger; its result is kept under this id.
+	// The id of a manual trigger. The result is kept under this id.
 	RequestId string            `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Kind      v1.CheckpointKind `protobuf:"varint,5,opt,name=kind,proto3,enum=holdfast.v1.CheckpointKind" json:"kind,omitempty"`
 	Then      v1.BarrierThen    `protobuf:"varint,6,opt,name=then,proto3,enum=holdfast.v1.BarrierThen" json:"then,omitempty"`
-	// Of a savepoint: the directory below which it gets one of its own.
+	// For a savepoint: the parent directory of the savepoint's own directory.
 	SavepointDirectory string `protobuf:"bytes,7,opt,name=savepoint_directory,json=savepointDirectory,proto3" json:"savepoint_directory,omitempty"`
-	// With then: the job ends as CANCELED and not as FINISHED.
+	// If the checkpoint stops the job, the job ends as CANCELED instead of FINISHED.
 	Cancel bool `protobuf:"varint,8,opt,name=cancel,proto3" json:"cancel,omitempty"`
-	// From cluster version 7 on: attempts on these nodes that end with their streams stand still at the cut, with their regions, and
-	// end when the checkpoint completes.
+	// From cluster version 7 on: attempts on these nodes that are tied to their streams pause at the barrier, with their
+	// regions, and end when the checkpoint completes.
 	StoppingNodeIds []string `protobuf:"bytes,9,rep,name=stopping_node_ids,json=stoppingNodeIds,proto3" json:"stopping_node_ids,omitempty"`
-	// From cluster version 8 on: these subtasks and their regions stand still at the cut, too. When the checkpoint completes they
-	// continue on another node or in another process.
+	// From cluster version 8 on: these subtasks and their regions also pause at the barrier. When the checkpoint
+	// completes they continue on another node or in another process.
 	MovingSubtaskIds []uint64 `protobuf:"varint,10,rep,packed,name=moving_subtask_ids,json=movingSubtaskIds,proto3" json:"moving_subtask_ids,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -2885,27 +2884,29 @@ type SubmitJob struct {
 	JobId   string   `protobuf:"bytes,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	TimeMs  int64    `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Restore *Restore `protobuf:"bytes,5,opt,name=restore,proto3" json:"restore,omitempty"`
-	// The cluster version by whose rules the proposer normalized the specification. Below 2
-	// whoever applies the entry does.
+	// The cluster version by whose rules the proposer normalized the specification. Below 2, each node normalizes it when
+	// it applies the entry.
 	SpecVersion uint32 `protobuf:"varint,6,opt,name=spec_version,json=specVersion,proto3" json:"spec_version,omitempty"`
 	// As in SubmitRequest. From cluster version 4 on.
 	Release            string   `protobuf:"bytes,7,opt,name=release,proto3" json:"release,omitempty"`
 	ReplacesGeneration uint32   `protobuf:"varint,8,opt,name=replaces_generation,json=replacesGeneration,proto3" json:"replaces_generation,omitempty"`
 	Fresh              bool     `protobuf:"varint,9,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	DroppedStates      []string `protobuf:"bytes,10,rep,name=dropped_states,json=droppedStates,proto3" json:"dropped_states,omitempty"`
-	// How the specification differs from that of the job that the proposer saw alive, for a person.
+	// A description, for the user, of how the specification differs from that of the live job that the proposer saw.
 	Difference string `protobuf:"bytes,11,opt,name=difference,proto3" json:"difference,omitempty"`
-	// That job. A new version is taken only if it is still the one that works; empty: none was alive.
+	// The id of that live job, or empty if there was none. A new version is accepted only if that job is still the active
+	// one.
 	ComparedJobId string `protobuf:"bytes,12,opt,name=compared_job_id,json=comparedJobId,proto3" json:"compared_job_id,omitempty"`
-	// Why it cannot continue with what that job has: the answer if it is a new version.
+	// Why the submission cannot continue from that job's state. This is the answer if the submission is a new version.
 	Unfit *v1.Error `protobuf:"bytes,13,opt,name=unfit,proto3" json:"unfit,omitempty"`
 	// As in SubmitRequest.
 	StandsBy bool `protobuf:"varint,14,opt,name=stands_by,json=standsBy,proto3" json:"stands_by,omitempty"`
 	// As in SubmitRequest. From cluster version 6 on.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
-	// Why the caller may not take a job over: the answer if it is a new version. From cluster version 7 on.
+	// Why the caller may not take over a job. This is the answer if the submission is a new version. From cluster version
+	// 7 on.
 	NoTakeOver *v1.Error `protobuf:"bytes,40,opt,name=no_take_over,json=noTakeOver,proto3" json:"no_take_over,omitempty"`
-	// Who submits; empty: nobody has signed in. From cluster version 8 on.
+	// The submitting user, or empty without authentication. From cluster version 8 on.
 	User          string `protobuf:"bytes,50,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3060,14 +3061,15 @@ func (x *SubmitJob) GetUser() string {
 	return ""
 }
 
-// TakeOver lets a candidate begin from what the job that it replaces has. It came with cluster version 4, as what follows.
+// TakeOver starts a candidate from the state of the job that it replaces. This message and the following ones need
+// cluster version 4.
 type TakeOver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The candidate.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The generation that works.
+	// The active generation.
 	ReplacesJobId string `protobuf:"bytes,2,opt,name=replaces_job_id,json=replacesJobId,proto3" json:"replaces_job_id,omitempty"`
-	// Its newest completed checkpoint, as the proposer saw it; applied only if it still is.
+	// Its newest completed checkpoint, as the proposer saw it. The command applies only if that is still the newest.
 	CheckpointId  uint64 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	TimeMs        int64  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3139,10 +3141,10 @@ type Rollback struct {
 	RequestId    string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Generation   uint32                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	FromTakeOver bool                   `protobuf:"varint,4,opt,name=from_take_over,json=fromTakeOver,proto3" json:"from_take_over,omitempty"`
-	// Of the new generation, as in SubmitJob.
+	// The id of the new generation, as in SubmitJob.
 	NewJobId string `protobuf:"bytes,5,opt,name=new_job_id,json=newJobId,proto3" json:"new_job_id,omitempty"`
 	TimeMs   int64  `protobuf:"varint,6,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Why, where no person asked for it.
+	// The reason for an automatic rollback.
 	Reason        *v1.Error `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3230,12 +3232,12 @@ func (x *Rollback) GetReason() *v1.Error {
 // RescaleJob makes a candidate that has the program of a job at another parallelism. From cluster version 6 on.
 type RescaleJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job that works, as the proposer saw it.
+	// The active job, as the proposer saw it.
 	JobId     string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The candidate.
 	NewJobId string `protobuf:"bytes,3,opt,name=new_job_id,json=newJobId,proto3" json:"new_job_id,omitempty"`
-	// All that it has.
+	// The complete list of the job's overrides after the rescale.
 	Overrides     []*v1.ParallelismOverride `protobuf:"bytes,4,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	TimeMs        int64                     `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3436,14 +3438,14 @@ func (x *GiveUpCandidate) GetTimeMs() int64 {
 	return 0
 }
 
-// MarkUnattended records what a leader has seen of the processes of a job: whether it has had none for so long that another
-// release may take it over again.
+// MarkUnattended records whether a job has been without processes for so long that another release may take it over
+// again.
 type MarkUnattended struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	JobId      string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Unattended bool                   `protobuf:"varint,2,opt,name=unattended,proto3" json:"unattended,omitempty"`
 	TimeMs     int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// When all its subtasks had begun for the first time; 0: nothing is said of that.
+	// When all of the job's subtasks had first started, or 0 if this command does not report that.
 	RunningMs     int64 `protobuf:"varint,4,opt,name=running_ms,json=runningMs,proto3" json:"running_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3507,13 +3509,14 @@ func (x *MarkUnattended) GetRunningMs() int64 {
 	return 0
 }
 
-// SeekSource moves a source. A job that runs stops behind the cut of a checkpoint for that, which gets the positions in place
-// of its own; where nothing runs, what the job would begin from gets them.
+// SeekSource moves a source. A running job stops at a checkpoint, whose positions are replaced by the new ones. For a
+// job that is not running, the positions of its next restore point are replaced.
 type SeekSource struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	JobId     string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	RequestId string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Where nothing runs: the newest completed checkpoint, as the proposer saw it; applied only if it still is.
+	// For a job that is not running: its newest completed checkpoint, as the proposer saw it. The command applies only if
+	// that is still the newest.
 	CheckpointId  uint64         `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	OperatorUid   string         `protobuf:"bytes,4,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Positions     []*v1.Position `protobuf:"bytes,5,rep,name=positions,proto3" json:"positions,omitempty"`
@@ -3594,7 +3597,7 @@ func (x *SeekSource) GetTimeMs() int64 {
 	return 0
 }
 
-// DropKeptState ends the time for which the newest state of an ended job can be had.
+// DropKeptState stops keeping the newest state of an ended job.
 type DropKeptState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -3655,27 +3658,27 @@ func (x *DropKeptState) GetTimeMs() int64 {
 	return 0
 }
 
-// Restore is what a job begins from, as the node that took the submission read it.
+// Restore describes the snapshot that a job starts from, as read by the node that received the submission.
 type Restore struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	From  *v1.RestoreFrom        `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	// SHA-256 of _metadata: hosts restore from this one or not at all.
+	// The SHA-256 of _metadata. Hosts refuse to restore from a file with another hash.
 	MetadataSha256 []byte              `protobuf:"bytes,2,opt,name=metadata_sha256,json=metadataSha256,proto3" json:"metadata_sha256,omitempty"`
 	CheckpointId   uint64              `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	Positions      []*RestorePositions `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
-	// The job whose directory it lies in, if it is a checkpoint and not a savepoint.
+	// For a checkpoint, the job whose directory contains it. Empty for a savepoint.
 	OwnerJobId string `protobuf:"bytes,5,opt,name=owner_job_id,json=ownerJobId,proto3" json:"owner_job_id,omitempty"`
-	// The job that made it, and its cluster.
+	// The job that wrote the snapshot, and that job's cluster.
 	JobId     string `protobuf:"bytes,6,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	ClusterId string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// Paths in it are relative to base_url.
+	// The snapshot's sinks. Their paths are relative to base_url.
 	Sinks   []*v1.SinkSnapshot `protobuf:"bytes,8,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	BaseUrl string             `protobuf:"bytes,9,opt,name=base_url,json=baseUrl,proto3" json:"base_url,omitempty"`
-	// Those of the keyed state that the job restores, as far as they are known. From cluster version 6 on.
+	// The key types of the restored keyed state, as far as they are known. From cluster version 6 on.
 	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// How far event time had come for operators.
+	// The event time that each operator had reached.
 	Times []*RestoredTime `protobuf:"bytes,20,rep,name=times,proto3" json:"times,omitempty"`
-	// What the operators of the snapshot had counted and given up. From cluster version 8 on.
+	// The counters and the discarded windows of the snapshot's operators. From cluster version 8 on.
 	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	ClosedWindows []*v1.ClosedWindows  `protobuf:"bytes,71,rep,name=closed_windows,json=closedWindows,proto3" json:"closed_windows,omitempty"`
 	// From cluster version 11 on.
@@ -3887,8 +3890,7 @@ type RestorePositions struct {
 	// Uid of the source.
 	OperatorUid string         `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Positions   []*v1.Position `protobuf:"bytes,2,rep,name=positions,proto3" json:"positions,omitempty"`
-	// How many partitions the source had, if the job restores keyed state whose key groups
-	// they are; else 0.
+	// The number of partitions that the source had, if the restored keyed state uses them as key groups. Otherwise 0.
 	KeyGroups     uint32 `protobuf:"varint,3,opt,name=key_groups,json=keyGroups,proto3" json:"key_groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3952,7 +3954,8 @@ type CancelJob struct {
 	TimeMs    int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Delete the state at once. From cluster version 4 on.
 	Purge bool `protobuf:"varint,4,opt,name=purge,proto3" json:"purge,omitempty"`
-	// From cluster version 8 on: the caller named the job and not its id, so a generation that has taken over since is meant.
+	// From cluster version 8 on: the caller gave the job's name, not its id, so the command also applies to a generation
+	// that has taken over since.
 	ByName        bool `protobuf:"varint,5,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4091,7 +4094,7 @@ func (x *ResumeJob) GetTimeMs() int64 {
 	return 0
 }
 
-// RecordSplits is the answer to split discovery; the first one wins. Later ones add.
+// RecordSplits records the result of split discovery. The first result wins; later ones can only add splits.
 type RecordSplits struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	JobId       string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -4099,7 +4102,7 @@ type RecordSplits struct {
 	Splits      []*v1.Split            `protobuf:"bytes,3,rep,name=splits,proto3" json:"splits,omitempty"`
 	Error       *v1.Error              `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
 	TimeMs      int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Splits that were found beside those that are recorded.
+	// Set if these splits were found in addition to the recorded ones.
 	Added bool `protobuf:"varint,6,opt,name=added,proto3" json:"added,omitempty"`
 	// Recorded even if another answer was first. From cluster version 8 on.
 	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,7,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
@@ -4196,7 +4199,7 @@ type FailSubtask struct {
 	TimeMs       int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Uniform in [-1, 1), chosen by the proposer, for the backoff's jitter.
 	Jitter float64 `protobuf:"fixed64,6,opt,name=jitter,proto3" json:"jitter,omitempty"`
-	// The record that the attempt had said it takes. From cluster version 4 on.
+	// The record that the attempt last reported it was processing. From cluster version 4 on.
 	InHand        *v1.RecordPlace `protobuf:"bytes,7,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4281,24 +4284,26 @@ func (x *FailSubtask) GetInHand() *v1.RecordPlace {
 	return nil
 }
 
-// LoseSubtask records that the process of an attempt is gone. It counts
-// against nothing; the attempt may still resume, unless its operator gave it up.
+// LoseSubtask records that the process of an attempt is gone. This does not count as a failure. The attempt may still
+// resume, unless its worker gave it up.
 type LoseSubtask struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Error        *v1.Error              `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	TimeMs       int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// The operator itself has another stream and keeps nothing of the attempt: that is
-	// not taken back, whatever its host says later.
+	// The worker has opened another stream and keeps nothing of the attempt. Later reports of its host cannot revoke the
+	// loss.
 	GivenUp bool `protobuf:"varint,5,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
 	// As in FailSubtask.
 	InHand *v1.RecordPlace `protobuf:"bytes,6,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
-	// The process was not asked to end, and its host lives: the end counts against the record in hand.
+	// The process ended without being asked to, and its host is alive. The loss counts against the record that it was
+	// processing.
 	Died bool `protobuf:"varint,7,opt,name=died,proto3" json:"died,omitempty"`
-	// Others of its region whose processes are gone, too: what they had in hand counts, and the rest is the same.
+	// Other subtasks of the region whose processes are also gone. Their current records count too; all other fields apply
+	// to them as well.
 	Others []*LostSubtask `protobuf:"bytes,8,rep,name=others,proto3" json:"others,omitempty"`
-	// Nothing is heard of its host any more. From cluster version 8 on.
+	// The subtask's host has gone silent. From cluster version 8 on.
 	HostSilent    bool `protobuf:"varint,20,opt,name=host_silent,json=hostSilent,proto3" json:"host_silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4466,7 +4471,7 @@ func (x *LostSubtask) GetInHand() *v1.RecordPlace {
 	return nil
 }
 
-// RegisterNode records what a member says of itself.
+// RegisterNode records a member's description of itself.
 type RegisterNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
@@ -4476,19 +4481,19 @@ type RegisterNode struct {
 	// The cluster versions that the node supports, both included.
 	MinClusterVersion uint32 `protobuf:"varint,5,opt,name=min_cluster_version,json=minClusterVersion,proto3" json:"min_cluster_version,omitempty"`
 	MaxClusterVersion uint32 `protobuf:"varint,6,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	// Random, new with each process of the node: what was in its memory is gone
-	// when another one registers.
+	// A random id of the node's process. When a new incarnation registers, the state in the old process's memory counts
+	// as lost.
 	Incarnation string `protobuf:"bytes,7,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// Names of the state backends that it has.
 	StateBackends []string `protobuf:"bytes,8,rep,name=state_backends,json=stateBackends,proto3" json:"state_backends,omitempty"`
-	// What the record of the node had when this was proposed: applied only if it still
-	// has, so that a late entry of a process that is gone changes nothing.
+	// The incarnation in the node's record when this command was proposed. The command applies only if that is unchanged,
+	// so that a delayed entry of a dead process changes nothing.
 	PreviousIncarnation string `protobuf:"bytes,9,opt,name=previous_incarnation,json=previousIncarnation,proto3" json:"previous_incarnation,omitempty"`
 	TimeMs              int64  `protobuf:"varint,10,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// The names of the node's connectors, sorted. From cluster version 11 on.
 	SourceConnectors []string `protobuf:"bytes,11,rep,name=source_connectors,json=sourceConnectors,proto3" json:"source_connectors,omitempty"`
 	SinkConnectors   []string `protobuf:"bytes,12,rep,name=sink_connectors,json=sinkConnectors,proto3" json:"sink_connectors,omitempty"`
-	// The node never has a vote, and comes and goes. From cluster version 6 on.
+	// The node is an agent: it never votes, and may join and leave freely. From cluster version 6 on.
 	Agent         bool `protobuf:"varint,20,opt,name=agent,proto3" json:"agent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4615,7 +4620,7 @@ func (x *RegisterNode) GetAgent() bool {
 	return false
 }
 
-// ForgetNode drops what a former member said of itself.
+// ForgetNode drops the record of a former member.
 type ForgetNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
@@ -4705,8 +4710,8 @@ func (*MarkHash) Descriptor() ([]byte, []int) {
 	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{44}
 }
 
-// SetClusterVersion raises the cluster version. It is proposed when every member
-// has registered that it supports the new one, and never takes one back.
+// SetClusterVersion raises the cluster version; it never lowers it. It is proposed once every member has registered
+// that it supports the new version.
 type SetClusterVersion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
@@ -4751,7 +4756,7 @@ func (x *SetClusterVersion) GetVersion() uint32 {
 	return 0
 }
 
-// CommandResult is what applying a command gave. Never part of the state.
+// CommandResult is the result of applying a command. It is never part of the state.
 type CommandResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Set if the command was refused or changed nothing.
@@ -4860,7 +4865,7 @@ func (x *CommandResult) GetJobStatus() v1.JobStatus {
 // SetRules replaces the rules of access. From cluster version 7 on.
 type SetRules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// With the revision that they replace: applied only if that is the present one.
+	// The new rules, with the revision that they replace. They apply only if that revision is still current.
 	Rules         *v1.Rules `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
 	RequestId     string    `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4911,7 +4916,7 @@ func (x *SetRules) GetRequestId() string {
 	return ""
 }
 
-// SetQuota is as SetQuotaRequest. From cluster version 8 on.
+// SetQuota has the same meaning as SetQuotaRequest. From cluster version 8 on.
 type SetQuota struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Quota         *v1.Quota              `protobuf:"bytes,1,opt,name=quota,proto3" json:"quota,omitempty"`

@@ -125,7 +125,7 @@ func (x *CopyHistoryResponse) GetMore() bool {
 type HistoryFrame struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	TimeMs int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// By the name of the job, without their times.
+	// The samples by job name, without their times.
 	Jobs          map[string]*v1.JobSample `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -175,7 +175,7 @@ func (x *HistoryFrame) GetJobs() map[string]*v1.JobSample {
 	return nil
 }
 
-// JoinRequest is what an agent says of itself that wants to be a member.
+// JoinRequest describes an agent that wants to become a member.
 type JoinRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	NodeId string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
@@ -433,15 +433,15 @@ func (*RemoveAgentResponse) Descriptor() ([]byte, []int) {
 	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
-// ExchangeFrame is one step of what a subtask sends to another one.
+// ExchangeFrame is one message from a subtask to another subtask.
 type ExchangeFrame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the region: the fencing token that its subtasks were assigned with.
+	// The fencing token with which the region's subtasks were assigned.
 	Epoch uint64 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// Subtask ids.
 	Sender uint64 `protobuf:"varint,2,opt,name=sender,proto3" json:"sender,omitempty"`
 	Target uint64 `protobuf:"varint,3,opt,name=target,proto3" json:"target,omitempty"`
-	// From 1 for each epoch, sender and target.
+	// Frames are numbered from 1 for each epoch, sender and target.
 	Number uint64 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`
 	// Types that are valid to be assigned to Content:
 	//
@@ -574,7 +574,7 @@ type ExchangeFrame_Records struct {
 }
 
 type ExchangeFrame_Barrier struct {
-	// The id of a checkpoint: what the sender put out before its cut came before this.
+	// The barrier of the checkpoint with this id. It follows all output that the sender emitted before that checkpoint.
 	Barrier uint64 `protobuf:"varint,6,opt,name=barrier,proto3,oneof"`
 }
 
@@ -584,12 +584,12 @@ type ExchangeFrame_End struct {
 }
 
 type ExchangeFrame_Finished struct {
-	// Nothing more comes from the sender: this stands for its barriers of all later checkpoints.
+	// The sender has finished. This frame acts as its barrier for all later checkpoints.
 	Finished bool `protobuf:"varint,8,opt,name=finished,proto3,oneof"`
 }
 
 type ExchangeFrame_Watermark struct {
-	// Time has come this far for what the sender puts out after this.
+	// The watermark for the sender's output after this frame.
 	Watermark *ExchangeWatermark `protobuf:"bytes,9,opt,name=watermark,proto3,oneof"`
 }
 
@@ -611,7 +611,7 @@ type ExchangeWatermark struct {
 	DataTimeMs *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// The sender has been idle for a minute.
 	Settled bool `protobuf:"varint,4,opt,name=settled,proto3" json:"settled,omitempty"`
-	// A table before the sender has not been read yet.
+	// A table upstream of the sender has not been read yet.
 	Loading bool `protobuf:"varint,5,opt,name=loading,proto3" json:"loading,omitempty"`
 	// The sender has nothing that it could read.
 	Vacant        bool `protobuf:"varint,6,opt,name=vacant,proto3" json:"vacant,omitempty"`
@@ -743,7 +743,7 @@ func (x *ExchangeRecords) GetBatch() *v1.OutputBatch {
 	return nil
 }
 
-// ExchangeAnswer tells the sender's node that there is room for what comes after these frames.
+// ExchangeAnswer tells the sender's node that there is room for the frames after these.
 type ExchangeAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -871,7 +871,7 @@ type ProposeResponse struct {
 	Id     uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Index  uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Result *CommandResult         `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
-	// Set if there is no result: outcome tells what may have become of it.
+	// Set if there is no result. Its outcome says whether the command may have been applied.
 	Error         *v1.Error `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -939,22 +939,21 @@ type ReportStreamsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	NodeId  string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Streams []*OperatorStream      `protobuf:"bytes,2,rep,name=streams,proto3" json:"streams,omitempty"`
-	// Processes that a supervisor told this node are gone; repeated until they
-	// are old.
+	// Processes that a supervisor has reported as exited to this node. They are repeated for a while.
 	ExitedProcessIds []string `protobuf:"bytes,3,rep,name=exited_process_ids,json=exitedProcessIds,proto3" json:"exited_process_ids,omitempty"`
 	// RegisterNode.incarnation of the process that reports.
 	Incarnation string `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	// Jobs of which a subtask here has so much output after the newest completed
-	// checkpoint that one should begin early.
+	// Jobs that should take a checkpoint early, because a subtask on this node has a lot of output since the last one.
 	FullOutputJobIds []string `protobuf:"bytes,5,rep,name=full_output_job_ids,json=fullOutputJobIds,proto3" json:"full_output_job_ids,omitempty"`
-	// Streams that their clients closed unasked, as those do that are asked to stop; repeated
-	// until they are old.
+	// Streams that their clients closed on their own, as a client does when its process is told to stop. They are
+	// repeated for a while.
 	StoppedSessionIds []string `protobuf:"bytes,6,rep,name=stopped_session_ids,json=stoppedSessionIds,proto3" json:"stopped_session_ids,omitempty"`
 	// The node is about to stop: no stream should go there.
 	Draining bool `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
-	// What clients said they take (Heartbeat.in_hand), also on streams that ended; repeated until it is old.
+	// The records that clients reported as current (Heartbeat.in_hand), including on streams that have ended. They are
+	// repeated for a while.
 	InHand []*RecordInHand `protobuf:"bytes,8,rep,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
-	// Of an agent: slots that have had a stream here lately. They may have left it while there was no leader.
+	// Set by an agent: the slots that recently had a stream here. They may have left while there was no leader.
 	LatelyInstanceIds []string `protobuf:"bytes,60,rep,name=lately_instance_ids,json=latelyInstanceIds,proto3" json:"lately_instance_ids,omitempty"`
 	// Set while the memory budget of the node is nearly used up.
 	MemoryWarning *MemoryWarning `protobuf:"bytes,70,opt,name=memory_warning,json=memoryWarning,proto3" json:"memory_warning,omitempty"`
@@ -1068,7 +1067,7 @@ type RecordInHand struct {
 	SessionId    string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
 	FencingToken uint64                 `protobuf:"varint,2,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Record       *v1.RecordPlace        `protobuf:"bytes,3,opt,name=record,proto3" json:"record,omitempty"`
-	// Since when, at the time of the report.
+	// How long the attempt had been processing the record at the time of the report.
 	HeldMs        uint64 `protobuf:"varint,4,opt,name=held_ms,json=heldMs,proto3" json:"held_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1139,8 +1138,8 @@ type OperatorStream struct {
 	OperatorUids []string               `protobuf:"bytes,3,rep,name=operator_uids,json=operatorUids,proto3" json:"operator_uids,omitempty"`
 	InstanceId   string                 `protobuf:"bytes,4,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
 	ProcessId    string                 `protobuf:"bytes,5,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
-	// The attempt that the stream holds, by its token, is at the end of its input; 0:
-	// it is not. It has finished with the first completed checkpoint above the other one.
+	// The token of the stream's attempt if it has reached the end of its input, otherwise 0. The attempt finishes with
+	// the first completed checkpoint whose id is above the next field.
 	EndOfInputToken uint64 `protobuf:"varint,6,opt,name=end_of_input_token,json=endOfInputToken,proto3" json:"end_of_input_token,omitempty"`
 	EndOfInputAfter uint64 `protobuf:"varint,7,opt,name=end_of_input_after,json=endOfInputAfter,proto3" json:"end_of_input_after,omitempty"`
 	// Hello.accepts_moves.
@@ -1150,7 +1149,7 @@ type OperatorStream struct {
 	BeganMs    int64  `protobuf:"varint,10,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
 	// Hello.accepts_edges.
 	AcceptsEdges bool `protobuf:"varint,11,opt,name=accepts_edges,json=acceptsEdges,proto3" json:"accepts_edges,omitempty"`
-	// Only where it was measured since the last report; else that one counts still.
+	// Set only if it was measured since the last report. Otherwise the last value still applies.
 	Flow *StreamFlow `protobuf:"bytes,12,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Hello.client_name.
 	ClientName string `protobuf:"bytes,20,opt,name=client_name,json=clientName,proto3" json:"client_name,omitempty"`
@@ -1160,9 +1159,9 @@ type OperatorStream struct {
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
 	// Hello.accepts_time.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
-	// Of a source in an alignment group.
+	// Set for a source in an alignment group.
 	Alignment *StreamAlignment `protobuf:"bytes,40,opt,name=alignment,proto3" json:"alignment,omitempty"`
-	// StreamAgent.agent, as a leader has told it.
+	// The StreamAgent.agent that a leader has sent for this stream.
 	Agent string `protobuf:"bytes,60,opt,name=agent,proto3" json:"agent,omitempty"`
 	// Set while the attempt of the stream restores its state or uploads it.
 	Transfer *StreamTransfer `protobuf:"bytes,50,opt,name=transfer,proto3" json:"transfer,omitempty"`
@@ -1342,7 +1341,7 @@ func (x *OperatorStream) GetProcess() *v1.Process {
 	return nil
 }
 
-// StreamTransfer is how far an attempt has come with a restore or an upload.
+// StreamTransfer is the progress of an attempt's restore or upload.
 type StreamTransfer struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -1404,11 +1403,11 @@ func (x *StreamTransfer) GetTransfer() *v1.StateTransfer {
 	return nil
 }
 
-// StreamAlignment is how far a source of an alignment group has come.
+// StreamAlignment is the event time of a source in an alignment group.
 type StreamAlignment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
-	// Absent: nobody is to wait for it.
+	// Absent if no other source should wait for this one.
 	TimeMs        *int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3,oneof" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1458,11 +1457,12 @@ func (x *StreamAlignment) GetTimeMs() int64 {
 	return 0
 }
 
-// SlowestSource is how far the slowest source has come that those of a stream's alignment group wait for.
+// SlowestSource is the event time of the slowest source in a stream's alignment group, which the other sources wait
+// for.
 type SlowestSource struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	SessionId string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
-	// The highest number: there is none.
+	// The maximum value if there is no such source.
 	TimeMs        int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1512,7 +1512,7 @@ func (x *SlowestSource) GetTimeMs() int64 {
 	return 0
 }
 
-// StreamFlow is what goes through the attempt of a stream.
+// StreamFlow holds the throughput statistics of a stream's attempt.
 type StreamFlow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId     uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`
@@ -1575,14 +1575,14 @@ func (x *StreamFlow) GetFlow() *v1.SubtaskFlow {
 
 type ReportStreamsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How far the leader has applied the log; 0 from a leader of an older version.
-	// A host that has applied it a report later is caught up.
+	// The leader's applied index, or 0 from a leader of an older version. A host that has reached this index by its next
+	// report is caught up.
 	AppliedIndex uint64 `protobuf:"varint,1,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	// Streams of the node that should be on another one.
 	Moves []*StreamMove `protobuf:"bytes,2,rep,name=moves,proto3" json:"moves,omitempty"`
 	// For the streams of the node that are in alignment groups.
 	Slowest []*SlowestSource `protobuf:"bytes,40,rep,name=slowest,proto3" json:"slowest,omitempty"`
-	// Streams of the node that belong to agents. It repeats that in its reports, for the next leader.
+	// Streams of the node that belong to agents. The node repeats them in its reports, for the next leader.
 	Agents        []*StreamAgent `protobuf:"bytes,60,rep,name=agents,proto3" json:"agents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1953,7 +1953,7 @@ type ReadStateRequest struct {
 	// Set if and only if the subtask is co-partitioned and keys are asked for.
 	KeyGroup *uint32  `protobuf:"varint,3,opt,name=key_group,json=keyGroup,proto3,oneof" json:"key_group,omitempty"`
 	Keys     [][]byte `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
-	// A page from here on, instead of keys.
+	// Asks for a page that starts here, instead of for keys.
 	Page *StatePage `protobuf:"bytes,5,opt,name=page,proto3" json:"page,omitempty"`
 	// A completed checkpoint of the subtask's job; 0: the working state.
 	CheckpointId uint64 `protobuf:"varint,6,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
@@ -1963,7 +1963,7 @@ type ReadStateRequest struct {
 	MapKey []byte `protobuf:"bytes,8,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
 	// With keys: expired values are returned too.
 	WithExpired bool `protobuf:"varint,9,opt,name=with_expired,json=withExpired,proto3" json:"with_expired,omitempty"`
-	// The read is for a query, and so keeps within the share that queries have of the node.
+	// The read serves a query, and so stays within the share of the node that queries may use.
 	Query         bool `protobuf:"varint,10,opt,name=query,proto3" json:"query,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2072,7 +2072,7 @@ func (x *ReadStateRequest) GetQuery() bool {
 type StatePage struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	KeyGroup uint32                 `protobuf:"varint,1,opt,name=key_group,json=keyGroup,proto3" json:"key_group,omitempty"`
-	// The place is after this key of the key group; absent: at its start.
+	// The page starts after this key of the key group, or at the start of the key group if absent.
 	AfterKey      []byte `protobuf:"bytes,2,opt,name=after_key,json=afterKey,proto3,oneof" json:"after_key,omitempty"`
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	MaxBytes      uint32 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
@@ -2140,9 +2140,9 @@ func (x *StatePage) GetMaxBytes() uint32 {
 
 type ReadStateResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For keys: as a reader sees them. For a page: as they are stored.
+	// For keys, the values as a reader sees them. For a page, the values as they are stored.
 	Rows []*StateRow `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
-	// Of a page: where the next one begins.
+	// For a page: where the next page begins.
 	NextKeyGroup uint32 `protobuf:"varint,2,opt,name=next_key_group,json=nextKeyGroup,proto3" json:"next_key_group,omitempty"`
 	NextAfterKey []byte `protobuf:"bytes,3,opt,name=next_after_key,json=nextAfterKey,proto3,oneof" json:"next_after_key,omitempty"`
 	Done         bool   `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`
@@ -2344,7 +2344,7 @@ type CheckDirectoryResponse struct {
 	Problem string `protobuf:"bytes,1,opt,name=problem,proto3" json:"problem,omitempty"`
 	// Asking again may help.
 	Transient bool `protobuf:"varint,2,opt,name=transient,proto3" json:"transient,omitempty"`
-	// The name of the node that answers: who asks may not have heard it yet.
+	// The name of the answering node, which the caller may not know yet.
 	NodeName      string `protobuf:"bytes,3,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2632,12 +2632,12 @@ func (*InspectRequest_Peek) isInspectRequest_Wanted() {}
 
 type InspectResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Over the subtasks on the node.
+	// The metrics, aggregated over the subtasks on the node.
 	Metrics          []*v1.JobMetric    `protobuf:"bytes,1,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	MetricsTruncated bool               `protobuf:"varint,2,opt,name=metrics_truncated,json=metricsTruncated,proto3" json:"metrics_truncated,omitempty"`
 	LogLines         []*v1.LogLine      `protobuf:"bytes,3,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
 	Samples          []*v1.RecordSample `protobuf:"bytes,4,rep,name=samples,proto3" json:"samples,omitempty"`
-	// Of a peek: the subtasks on the node that run the operator, and how many of them have a client that cannot sample.
+	// For a peek: how many subtasks on the node run the operator, and how many of those have a client that cannot sample.
 	Subtasks         uint32 `protobuf:"varint,5,opt,name=subtasks,proto3" json:"subtasks,omitempty"`
 	OutdatedSubtasks uint32 `protobuf:"varint,6,opt,name=outdated_subtasks,json=outdatedSubtasks,proto3" json:"outdated_subtasks,omitempty"`
 	unknownFields    protoimpl.UnknownFields

@@ -40,7 +40,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// PeerService is what nodes say to each other besides Raft.
+// PeerService holds the calls between nodes, other than Raft's own.
 type PeerServiceClient interface {
 	// Propose puts commands into the log, in the order in which they come, and
 	// answers each. Only the leader applies; others answer NO_LEADER.
@@ -50,31 +50,33 @@ type PeerServiceClient interface {
 	ReportStreams(ctx context.Context, in *ReportStreamsRequest, opts ...grpc.CallOption) (*ReportStreamsResponse, error)
 	// StateHash answers with the hash taken when the entry at index was applied.
 	StateHash(ctx context.Context, in *StateHashRequest, opts ...grpc.CallOption) (*StateHashResponse, error)
-	// ReadIndex answers on the leader, after it has proved that it leads, with the
-	// index up to which everything is applied, and whether a node is a member.
+	// ReadIndex returns the leader's applied index, after the leader has confirmed its leadership. It also says whether
+	// the calling node is a member.
 	ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error)
-	// ReadState reads the working state of a subtask whose backend is on its host,
-	// from that host: keys, or a page in their order. Any node can read a checkpoint.
+	// ReadState reads given keys, or a page in key order, from the state of a subtask whose backend is on hosts. Only the
+	// subtask's host can read working state; any node can read a checkpoint.
 	ReadState(ctx context.Context, in *ReadStateRequest, opts ...grpc.CallOption) (*ReadStateResponse, error)
 	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
 	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
 	// WriteKeyedState writes the keyed state of one subtask into a savepoint. The node sends an empty answer every second, and then the result.
 	WriteKeyedState(ctx context.Context, in *WriteKeyedStateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WriteKeyedStateResponse], error)
-	// CheckDirectory looks on a node whether it sees the mark that another one has left
-	// in a directory for checkpoints.
+	// CheckDirectory asks a node whether it can see a marker file that another node has written to a checkpoint
+	// directory.
 	CheckDirectory(ctx context.Context, in *CheckDirectoryRequest, opts ...grpc.CallOption) (*CheckDirectoryResponse, error)
-	// FindOffsets asks a process of a job whose stream is on the node where a source continues.
+	// FindOffsets asks one of a job's processes, connected to this node, for the offsets at which a source should
+	// continue.
 	FindOffsets(ctx context.Context, in *FindOffsetsRequest, opts ...grpc.CallOption) (*FindOffsetsResponse, error)
 	// Inspect returns what the programs of a job have reported to the node.
 	Inspect(ctx context.Context, in *InspectRequest, opts ...grpc.CallOption) (*InspectResponse, error)
-	// Exchange brings records of subtasks whose streams are on the calling node to subtasks here. The answers give room for
-	// more. It has a connection of its own.
+	// Exchange carries records from subtasks on the calling node to subtasks on this node. The answers grant credit for
+	// more records. It uses a separate connection.
 	Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExchangeFrame, ExchangeAnswer], error)
-	// Join takes an agent into the cluster, without a vote. Any member answers: it asks the leader. Safe to repeat.
+	// Join adds an agent to the cluster as a non-voter. Any member accepts the call and forwards it to the leader. Safe
+	// to repeat.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
 	// AddAgent is Join on the leader.
 	AddAgent(ctx context.Context, in *AddAgentRequest, opts ...grpc.CallOption) (*AddAgentResponse, error)
-	// RemoveAgent takes an agent out that is about to end. Only the leader answers. Safe to repeat.
+	// RemoveAgent removes an agent that is about to stop. Only the leader answers. Safe to repeat.
 	RemoveAgent(ctx context.Context, in *RemoveAgentRequest, opts ...grpc.CallOption) (*RemoveAgentResponse, error)
 	// CopyHistory returns the samples of jobs that a voter has (stateserver/history/DESIGN.md).
 	CopyHistory(ctx context.Context, in *CopyHistoryRequest, opts ...grpc.CallOption) (*CopyHistoryResponse, error)
@@ -257,7 +259,7 @@ func (c *peerServiceClient) CopyHistory(ctx context.Context, in *CopyHistoryRequ
 // All implementations must embed UnimplementedPeerServiceServer
 // for forward compatibility.
 //
-// PeerService is what nodes say to each other besides Raft.
+// PeerService holds the calls between nodes, other than Raft's own.
 type PeerServiceServer interface {
 	// Propose puts commands into the log, in the order in which they come, and
 	// answers each. Only the leader applies; others answer NO_LEADER.
@@ -267,31 +269,33 @@ type PeerServiceServer interface {
 	ReportStreams(context.Context, *ReportStreamsRequest) (*ReportStreamsResponse, error)
 	// StateHash answers with the hash taken when the entry at index was applied.
 	StateHash(context.Context, *StateHashRequest) (*StateHashResponse, error)
-	// ReadIndex answers on the leader, after it has proved that it leads, with the
-	// index up to which everything is applied, and whether a node is a member.
+	// ReadIndex returns the leader's applied index, after the leader has confirmed its leadership. It also says whether
+	// the calling node is a member.
 	ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error)
-	// ReadState reads the working state of a subtask whose backend is on its host,
-	// from that host: keys, or a page in their order. Any node can read a checkpoint.
+	// ReadState reads given keys, or a page in key order, from the state of a subtask whose backend is on hosts. Only the
+	// subtask's host can read working state; any node can read a checkpoint.
 	ReadState(context.Context, *ReadStateRequest) (*ReadStateResponse, error)
 	// ReadFile reads a range of a checkpoint file from this node's disk. NOT_FOUND: the node has no copy.
 	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
 	// WriteKeyedState writes the keyed state of one subtask into a savepoint. The node sends an empty answer every second, and then the result.
 	WriteKeyedState(*WriteKeyedStateRequest, grpc.ServerStreamingServer[WriteKeyedStateResponse]) error
-	// CheckDirectory looks on a node whether it sees the mark that another one has left
-	// in a directory for checkpoints.
+	// CheckDirectory asks a node whether it can see a marker file that another node has written to a checkpoint
+	// directory.
 	CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error)
-	// FindOffsets asks a process of a job whose stream is on the node where a source continues.
+	// FindOffsets asks one of a job's processes, connected to this node, for the offsets at which a source should
+	// continue.
 	FindOffsets(context.Context, *FindOffsetsRequest) (*FindOffsetsResponse, error)
 	// Inspect returns what the programs of a job have reported to the node.
 	Inspect(context.Context, *InspectRequest) (*InspectResponse, error)
-	// Exchange brings records of subtasks whose streams are on the calling node to subtasks here. The answers give room for
-	// more. It has a connection of its own.
+	// Exchange carries records from subtasks on the calling node to subtasks on this node. The answers grant credit for
+	// more records. It uses a separate connection.
 	Exchange(grpc.BidiStreamingServer[ExchangeFrame, ExchangeAnswer]) error
-	// Join takes an agent into the cluster, without a vote. Any member answers: it asks the leader. Safe to repeat.
+	// Join adds an agent to the cluster as a non-voter. Any member accepts the call and forwards it to the leader. Safe
+	// to repeat.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
 	// AddAgent is Join on the leader.
 	AddAgent(context.Context, *AddAgentRequest) (*AddAgentResponse, error)
-	// RemoveAgent takes an agent out that is about to end. Only the leader answers. Safe to repeat.
+	// RemoveAgent removes an agent that is about to stop. Only the leader answers. Safe to repeat.
 	RemoveAgent(context.Context, *RemoveAgentRequest) (*RemoveAgentResponse, error)
 	// CopyHistory returns the samples of jobs that a voter has (stateserver/history/DESIGN.md).
 	CopyHistory(context.Context, *CopyHistoryRequest) (*CopyHistoryResponse, error)

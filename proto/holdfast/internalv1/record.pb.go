@@ -154,7 +154,7 @@ func (*Record_Request) isRecord_Record() {}
 
 func (*Record_EndedName) isRecord_Record() {}
 
-// EndedName is what is kept of the newest job of a name once its record is forgotten: enough to refuse the same
+// EndedName is kept for the newest job of a name after its record is forgotten. It holds enough to refuse a repeated
 // submission. From cluster version 3 on.
 type EndedName struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -162,7 +162,7 @@ type EndedName struct {
 	SubmissionId string                 `protobuf:"bytes,2,opt,name=submission_id,json=submissionId,proto3" json:"submission_id,omitempty"`
 	JobId        string                 `protobuf:"bytes,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Status       v1.JobStatus           `protobuf:"varint,4,opt,name=status,proto3,enum=holdfast.v1.JobStatus" json:"status,omitempty"`
-	// It ended without a person, and before it had any state or position: a start of its program may begin it again. From
+	// The job ended by itself before it had any state or position, so starting its program may create it again. From
 	// cluster version 4 on.
 	LeftNothing   bool `protobuf:"varint,5,opt,name=left_nothing,json=leftNothing,proto3" json:"left_nothing,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -239,7 +239,7 @@ type Meta struct {
 	NextSubtaskId uint64                 `protobuf:"varint,1,opt,name=next_subtask_id,json=nextSubtaskId,proto3" json:"next_subtask_id,omitempty"`
 	// The committed cluster version; 0: none was committed yet, which counts as 1.
 	ClusterVersion uint32 `protobuf:"varint,2,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	// From cluster version 7 on; absent: there never were any.
+	// From cluster version 7 on. Absent if no rules were ever set.
 	Rules *v1.Rules `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
 	// From cluster version 8 on, in the order of their subjects.
 	Quotas        []*v1.Quota `protobuf:"bytes,4,rep,name=quotas,proto3" json:"quotas,omitempty"`
@@ -324,33 +324,32 @@ type Job struct {
 	Counts     *v1.CheckpointCounts  `protobuf:"bytes,13,opt,name=counts,proto3" json:"counts,omitempty"`
 	Exceptions []*v1.ExceptionRecord `protobuf:"bytes,14,rep,name=exceptions,proto3" json:"exceptions,omitempty"`
 	Restart    *RestartState         `protobuf:"bytes,15,opt,name=restart,proto3" json:"restart,omitempty"`
-	// Where reading goes on although the records before it are gone, as a person
-	// accepted; dropped with the next completed checkpoint.
+	// Positions at which reading continues after a gap that the user has accepted. They are dropped when the next
+	// checkpoint completes.
 	AcceptedGaps []*v1.Position `protobuf:"bytes,16,rep,name=accepted_gaps,json=acceptedGaps,proto3" json:"accepted_gaps,omitempty"`
 	// Checkpoints that failed since the newest completed one, or since the job
 	// restarted because of them.
 	FailedInARow uint32                `protobuf:"varint,17,opt,name=failed_in_a_row,json=failedInARow,proto3" json:"failed_in_a_row,omitempty"`
 	Summary      *v1.CheckpointSummary `protobuf:"bytes,18,opt,name=summary,proto3" json:"summary,omitempty"`
-	// What the job began from; its restore point until a checkpoint completes.
+	// The snapshot that the job started from. It is the restore point until a checkpoint completes.
 	Restore *Restore `protobuf:"bytes,19,opt,name=restore,proto3" json:"restore,omitempty"`
-	// Files whose deletion is decided and not yet done, relative to the job's directory.
+	// Files that are still to be deleted, relative to the job's directory.
 	Deletions []string `protobuf:"bytes,20,rep,name=deletions,proto3" json:"deletions,omitempty"`
 	// The job's whole directory is to be deleted.
 	DeleteDirectory bool `protobuf:"varint,21,opt,name=delete_directory,json=deleteDirectory,proto3" json:"delete_directory,omitempty"`
-	// Handles of acks that are under way.
+	// The handles of acks that have arrived only in part.
 	AckParts []*AckParts `protobuf:"bytes,22,rep,name=ack_parts,json=ackParts,proto3" json:"ack_parts,omitempty"`
-	// The job was asked to end once the savepoint that is under way is written.
+	// The job was asked to end once the pending savepoint is written.
 	Stopping bool `protobuf:"varint,23,opt,name=stopping,proto3" json:"stopping,omitempty"`
-	// It is CANCELED then, and not FINISHED.
+	// The stopping job ends as CANCELED instead of FINISHED.
 	StopCancels bool `protobuf:"varint,24,opt,name=stop_cancels,json=stopCancels,proto3" json:"stop_cancels,omitempty"`
 	// A newer checkpoint has subsumed the claimed snapshot of restore.
 	RestoreSubsumed bool `protobuf:"varint,25,opt,name=restore_subsumed,json=restoreSubsumed,proto3" json:"restore_subsumed,omitempty"`
 	// The files of that snapshot are to be deleted.
 	DeleteRestored bool `protobuf:"varint,26,opt,name=delete_restored,json=deleteRestored,proto3" json:"delete_restored,omitempty"`
-	// What the acks of the pending checkpoint, and their parts, have inline.
+	// The inline bytes in the acks of the pending checkpoint, including their parts.
 	PendingInlineBytes uint64 `protobuf:"varint,27,opt,name=pending_inline_bytes,json=pendingInlineBytes,proto3" json:"pending_inline_bytes,omitempty"`
-	// Subtasks of sinks of the guarantee EXACTLY_ONCE: those that the job was restored
-	// with and that are not finished, then its own.
+	// The EXACTLY_ONCE sinks: first the unfinished sinks that the job took over in its restore, then its own.
 	Sinks []*Sink `protobuf:"bytes,28,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	// Output that subtasks acked for the pending checkpoint.
 	AckedOutputs []*AckedOutput `protobuf:"bytes,29,rep,name=acked_outputs,json=ackedOutputs,proto3" json:"acked_outputs,omitempty"`
@@ -358,12 +357,12 @@ type Job struct {
 	// published.
 	OutputBorder uint64 `protobuf:"varint,30,opt,name=output_border,json=outputBorder,proto3" json:"output_border,omitempty"`
 	OutputHeir   string `protobuf:"bytes,31,opt,name=output_heir,json=outputHeir,proto3" json:"output_heir,omitempty"`
-	// What acked_outputs and the units of the job's own sinks have inline.
+	// The inline bytes in acked_outputs and in the units of the job's own sinks.
 	OutputInlineBytes uint64 `protobuf:"varint,32,opt,name=output_inline_bytes,json=outputInlineBytes,proto3" json:"output_inline_bytes,omitempty"`
-	// A person accepted that records of one key are in several partitions.
+	// The user has accepted that records of one key are in several partitions.
 	PartitioningAccepted bool `protobuf:"varint,33,opt,name=partitioning_accepted,json=partitioningAccepted,proto3" json:"partitioning_accepted,omitempty"`
-	// Sinks of this job that another one took over and finished at another place, or that were given up there: the marker
-	// does not say so to a second restore.
+	// Sinks of this job that another job took over and then finished at another target, or discarded. Their markers
+	// cannot tell that to a second restore.
 	SettledSinks []string `protobuf:"bytes,34,rep,name=settled_sinks,json=settledSinks,proto3" json:"settled_sinks,omitempty"`
 	// From cluster version 4 on: see Generation in job.proto. 0 counts as 1.
 	Generation uint32 `protobuf:"varint,35,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -371,57 +370,58 @@ type Job struct {
 	// The generation before this one, and the one after it.
 	ReplacesJobId   string `protobuf:"bytes,37,opt,name=replaces_job_id,json=replacesJobId,proto3" json:"replaces_job_id,omitempty"`
 	ReplacedByJobId string `protobuf:"bytes,38,opt,name=replaced_by_job_id,json=replacedByJobId,proto3" json:"replaced_by_job_id,omitempty"`
-	// It waits to take over from replaces_job_id; nothing of it is assigned.
+	// The job waits to take over from replaces_job_id. None of its subtasks is assigned.
 	Candidate bool `protobuf:"varint,39,opt,name=candidate,proto3" json:"candidate,omitempty"`
-	// When it took over.
+	// When the job took over.
 	BeganMs int64 `protobuf:"varint,40,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
-	// It took over, and has completed no checkpoint yet.
+	// The job took over, and has not completed a checkpoint yet.
 	OnTrial bool `protobuf:"varint,41,opt,name=on_trial,json=onTrial,proto3" json:"on_trial,omitempty"`
-	// When a process with this release was last refused because another one has the job.
+	// When a process of this release was last refused because another release runs the job.
 	StandsByMs int64 `protobuf:"varint,42,opt,name=stands_by_ms,json=standsByMs,proto3" json:"stands_by_ms,omitempty"`
-	// It has had no process for so long that another release may take it over again.
+	// The job has had no process for so long that another release may take it over again.
 	Unattended bool `protobuf:"varint,43,opt,name=unattended,proto3" json:"unattended,omitempty"`
 	// See LockJob.
 	Locked     bool   `protobuf:"varint,44,opt,name=locked,proto3" json:"locked,omitempty"`
 	Difference string `protobuf:"bytes,45,opt,name=difference,proto3" json:"difference,omitempty"`
-	// The job has ended, and its retained checkpoints are still there for another one to begin from.
+	// The job has ended, and another job can still start from its retained checkpoints.
 	StateKept bool `protobuf:"varint,46,opt,name=state_kept,json=stateKept,proto3" json:"state_kept,omitempty"`
-	// A candidate that leaves behind what the generation before it has.
+	// The job is a candidate that starts without the state of the previous generation.
 	Fresh bool `protobuf:"varint,48,opt,name=fresh,proto3" json:"fresh,omitempty"`
-	// The generation whose program it has again; 0: none, it was submitted.
+	// The generation whose program a rollback brought back, or 0 if the job was submitted.
 	ProgramOf uint32 `protobuf:"varint,49,opt,name=program_of,json=programOf,proto3" json:"program_of,omitempty"`
-	// It begins from what the generation before it began from, and not from the newest state of that.
+	// The job starts from the state that the previous generation started from, not from that generation's newest state.
 	FromTakeOver bool `protobuf:"varint,50,opt,name=from_take_over,json=fromTakeOver,proto3" json:"from_take_over,omitempty"`
 	// Failures on trial.
 	TrialFailures uint32 `protobuf:"varint,51,opt,name=trial_failures,json=trialFailures,proto3" json:"trial_failures,omitempty"`
 	// When all its subtasks ran for the first time.
 	RunningMs int64 `protobuf:"varint,52,opt,name=running_ms,json=runningMs,proto3" json:"running_ms,omitempty"`
-	// When the generation before it processed its last record, as far as is known; 0: not.
+	// When the previous generation processed its last record, or 0 if that is unknown.
 	StoppedMs int64 `protobuf:"varint,53,opt,name=stopped_ms,json=stoppedMs,proto3" json:"stopped_ms,omitempty"`
-	// An older version that has the job only because the processes of newer ones are gone.
+	// The job is an older version that runs only because the processes of newer versions are gone.
 	StandsIn bool `protobuf:"varint,54,opt,name=stands_in,json=standsIn,proto3" json:"stands_in,omitempty"`
-	// It begins without the state that was there of its name: what a group has committed is of an earlier job, and no source
-	// begins there.
+	// The job starts without the earlier state of its name. Its consumer groups' offsets belong to an earlier job, so no
+	// source starts from them.
 	WithoutGroups bool `protobuf:"varint,70,opt,name=without_groups,json=withoutGroups,proto3" json:"without_groups,omitempty"`
-	// The savepoint that the program named when the first job of the name was made that others have continued since. While it
-	// names the same one that says nothing.
+	// The savepoint that the program named for the first job of this name, which later jobs have continued. It is ignored
+	// as long as the program keeps naming the same savepoint.
 	NamedSavepoint string `protobuf:"bytes,71,opt,name=named_savepoint,json=namedSavepoint,proto3" json:"named_savepoint,omitempty"`
 	// The positions that the pending checkpoint gets for a source: see SeekSource.
 	SoughtUid string         `protobuf:"bytes,60,opt,name=sought_uid,json=soughtUid,proto3" json:"sought_uid,omitempty"`
 	Sought    []*v1.Position `protobuf:"bytes,61,rep,name=sought,proto3" json:"sought,omitempty"`
-	// From cluster version 6 on: spec has the parallelism of these in place of the declared one.
+	// From cluster version 6 on: the parallelism overrides, which spec already includes.
 	Overrides []*v1.ParallelismOverride `protobuf:"bytes,80,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	// See SubmitRequest.
 	OwnParallelism []string `protobuf:"bytes,81,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
-	// A candidate that has the version of the job before it at another parallelism.
+	// The job is a candidate with the same version as the previous job, but another parallelism.
 	Rescales bool `protobuf:"varint,82,opt,name=rescales,proto3" json:"rescales,omitempty"`
-	// Which submissions have declared which parallelism, oldest first, bounded: by them old processes are known.
+	// A bounded list of the submissions and the parallelism that each declared, oldest first. It identifies outdated
+	// processes.
 	DeclaredBy []string `protobuf:"bytes,83,rep,name=declared_by,json=declaredBy,proto3" json:"declared_by,omitempty"`
-	// What its generation began from before it was rescaled.
+	// The restore point of the job's generation from before the rescale.
 	TookOver *Restore `protobuf:"bytes,84,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`
-	// From cluster version 6 on: somebody may have a savepoint of the job, or of one before it whose topics it has.
+	// From cluster version 6 on: a savepoint may exist of this job, or of an earlier job whose topics it uses.
 	SavepointMade bool `protobuf:"varint,100,opt,name=savepoint_made,json=savepointMade,proto3" json:"savepoint_made,omitempty"`
-	// The managed topics of the job are to be deleted, or that was decided once.
+	// The job's managed topics are to be deleted. The next field records that this decision has been made.
 	DeleteTopics  bool `protobuf:"varint,101,opt,name=delete_topics,json=deleteTopics,proto3" json:"delete_topics,omitempty"`
 	TopicsSettled bool `protobuf:"varint,102,opt,name=topics_settled,json=topicsSettled,proto3" json:"topics_settled,omitempty"`
 	// From cluster version 8 on: the managed topics that this job, or one that it continues, created. Oldest first.
@@ -434,13 +434,13 @@ type Job struct {
 	SharedDirectoryId string `protobuf:"bytes,130,opt,name=shared_directory_id,json=sharedDirectoryId,proto3" json:"shared_directory_id,omitempty"`
 	// A later job of the shared directory has completed a checkpoint, so this job's checkpoints are no longer retained for the user.
 	CheckpointsSubsumed bool `protobuf:"varint,131,opt,name=checkpoints_subsumed,json=checkpointsSubsumed,proto3" json:"checkpoints_subsumed,omitempty"`
-	// From cluster version 11 on, as what follows. Oldest first, bounded.
+	// Oldest first, bounded. This field and the following ones need cluster version 11.
 	Readings []*v1.Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The rows that the targets of its sinks have rejected, as skipped or dead-lettered.
 	Rejected []*v1.OperatorTotals `protobuf:"bytes,141,rep,name=rejected,proto3" json:"rejected,omitempty"`
-	// It took over, and no checkpoint has yet had a result of each of its windows.
+	// The job took over, and no checkpoint has yet shown a result of each of its windows.
 	AwaitsResults bool `protobuf:"varint,142,opt,name=awaits_results,json=awaitsResults,proto3" json:"awaits_results,omitempty"`
-	// When it last stood by, its program could not continue from the state of the generation that works.
+	// When this generation last stood by, its program could not continue from the state of the active generation.
 	Unfit         bool `protobuf:"varint,143,opt,name=unfit,proto3" json:"unfit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1001,38 +1001,37 @@ type Sink struct {
 	Id           string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	OperatorUid  string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	SubtaskIndex uint32 `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
-	// Of one that was taken over: as its job had it.
+	// For a taken-over sink: its specification in the original job.
 	Spec   *v1.SinkSpec `protobuf:"bytes,4,opt,name=spec,proto3" json:"spec,omitempty"`
 	Opened bool         `protobuf:"varint,5,opt,name=opened,proto3" json:"opened,omitempty"`
 	// Newest checkpoint whose output is published; 0: none.
 	Published uint64 `protobuf:"varint,6,opt,name=published,proto3" json:"published,omitempty"`
-	// Completed and not published, by rising ids.
+	// The completed units that are not published yet, in ascending order.
 	Units []*v1.OutputUnit `protobuf:"bytes,7,rep,name=units,proto3" json:"units,omitempty"`
-	// Published, and still named by the manifest of a retained checkpoint.
+	// Files of published units that the manifest of a retained checkpoint still names.
 	Kept []*KeptOutput `protobuf:"bytes,8,rep,name=kept,proto3" json:"kept,omitempty"`
 	// The process that publishes.
 	NodeId      string `protobuf:"bytes,9,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Incarnation string `protobuf:"bytes,10,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	// Index of its AssignPublishers.
+	// The log index of the AssignPublishers entry that assigned the sink.
 	Token   uint64    `protobuf:"varint,11,opt,name=token,proto3" json:"token,omitempty"`
 	Problem *v1.Error `protobuf:"bytes,12,opt,name=problem,proto3" json:"problem,omitempty"`
-	// A person has said that its newest unit before the next one is this one, which the
-	// marker is to say.
+	// The last published unit according to the user. The marker must be rewritten to say so.
 	Resolved *uint64 `protobuf:"varint,13,opt,name=resolved,proto3,oneof" json:"resolved,omitempty"`
-	// Taken over from the job that this one was restored from, and finished up to here.
+	// For a sink taken over from the job that this one was restored from: the checkpoint at which the sink ends.
 	Border uint64 `protobuf:"varint,14,opt,name=border,proto3" json:"border,omitempty"`
-	// It is to be closed when it is finished.
+	// The sink must be closed when it is finished.
 	Close bool `protobuf:"varint,15,opt,name=close,proto3" json:"close,omitempty"`
-	// Paths of its units are relative to this; empty: to the job's directory.
+	// The directory that the units' paths are relative to. Empty means the job's directory.
 	BaseUrl string `protobuf:"bytes,16,opt,name=base_url,json=baseUrl,proto3" json:"base_url,omitempty"`
-	// OutputUnit.sequence_sha256 of the unit `published`; empty: 0, or it was never known.
+	// The OutputUnit.sequence_sha256 of the unit `published`. Empty if nothing is published or the hash is unknown.
 	PublishedSequenceSha256 []byte `protobuf:"bytes,17,opt,name=published_sequence_sha256,json=publishedSequenceSha256,proto3" json:"published_sequence_sha256,omitempty"`
-	// Taken over from another cluster, in a snapshot that says that it was not opened: that
-	// may have come later, so neither the marker of the beginning nor none proves anything.
+	// The sink was taken over from another cluster, whose snapshot says that it was not opened. It may have been opened
+	// later, so neither an initial marker nor a missing marker proves anything.
 	OpenedUnknown bool `protobuf:"varint,18,opt,name=opened_unknown,json=openedUnknown,proto3" json:"opened_unknown,omitempty"`
-	// What a person has given it in place of the specification that its job has.
+	// The specification that the user has set in place of the job's.
 	Redirected *v1.SinkSpec `protobuf:"bytes,19,opt,name=redirected,proto3" json:"redirected,omitempty"`
-	// First topics that it had before, and whose partition 0 may have its marker.
+	// The topics that were the sink's first topic before a redirection. Its marker may be on partition 0 of one of them.
 	MarkerTopics []string `protobuf:"bytes,20,rep,name=marker_topics,json=markerTopics,proto3" json:"marker_topics,omitempty"`
 	// Periodic checkpoints pause while this many bytes wait; 0: no limit.
 	MaxBacklogBytes uint64 `protobuf:"varint,21,opt,name=max_backlog_bytes,json=maxBacklogBytes,proto3" json:"max_backlog_bytes,omitempty"`
@@ -1238,7 +1237,7 @@ func (x *Sink) GetDroppedFields() uint64 {
 type KeptOutput struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	File  string                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
-	// Checkpoints whose manifests may name it.
+	// The range of checkpoints whose manifests may name the file.
 	From          uint64 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	Through       uint64 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1436,7 +1435,7 @@ func (x *AckParts) GetHandles() []*v1.StateHandle {
 // RestartState is what the restart strategy remembers.
 type RestartState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Restarts counted against the strategy since it was last set back.
+	// Restarts counted against the strategy since it was last reset.
 	Attempts         uint32 `protobuf:"varint,1,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	CurrentBackoffMs uint64 `protobuf:"varint,2,opt,name=current_backoff_ms,json=currentBackoffMs,proto3" json:"current_backoff_ms,omitempty"`
 	LastFailureMs    int64  `protobuf:"varint,3,opt,name=last_failure_ms,json=lastFailureMs,proto3" json:"last_failure_ms,omitempty"`
@@ -1444,7 +1443,7 @@ type RestartState struct {
 	NotBeforeMs int64 `protobuf:"varint,4,opt,name=not_before_ms,json=notBeforeMs,proto3" json:"not_before_ms,omitempty"`
 	// All restarts, losses included, for display.
 	Restarts uint64 `protobuf:"varint,5,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	// Of failure-rate: when the failures of the running interval were, oldest first.
+	// For the failure-rate strategy: the times of the failures in the current interval, oldest first.
 	FailuresMs    []int64 `protobuf:"varint,6,rep,packed,name=failures_ms,json=failuresMs,proto3" json:"failures_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1525,8 +1524,8 @@ func (x *RestartState) GetFailuresMs() []int64 {
 // Vertex is a chain of operators that one subtask runs.
 type Vertex struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the job's vertices, from 1 in their order. Records of cluster version 1 have none: there it is the place in
-	// Job.vertices.
+	// The job's vertices are numbered from 1, in order. Records of cluster version 1 have no id; their position in
+	// Job.vertices is used instead.
 	Id uint32 `protobuf:"varint,12,opt,name=id,proto3" json:"id,omitempty"`
 	// Uid of the first operator of the chain, which is a source.
 	OperatorUid    string        `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -1538,14 +1537,14 @@ type Vertex struct {
 	Splits         []*v1.Split   `protobuf:"bytes,7,rep,name=splits,proto3" json:"splits,omitempty"`
 	Subtasks       []*Subtask    `protobuf:"bytes,8,rep,name=subtasks,proto3" json:"subtasks,omitempty"`
 	StateIds       []*v1.StateId `protobuf:"bytes,9,rep,name=state_ids,json=stateIds,proto3" json:"state_ids,omitempty"`
-	// How many of the splits were recorded first; those after them were added.
+	// How many of the splits came from the first discovery. The rest were added later.
 	FirstSplits uint32 `protobuf:"varint,10,opt,name=first_splits,json=firstSplits,proto3" json:"first_splits,omitempty"`
-	// How many added splits a job whose key groups are partitions was told of in vain.
+	// How many new splits were refused because the job's key groups are partitions.
 	RefusedSplits uint32 `protobuf:"varint,11,opt,name=refused_splits,json=refusedSplits,proto3" json:"refused_splits,omitempty"`
-	// Edges on which its records come from other vertices. From cluster version 5 on, as what follows.
+	// The edges on which the vertex receives records. This field and the following ones need cluster version 5.
 	Inputs []*Edge `protobuf:"bytes,13,rep,name=inputs,proto3" json:"inputs,omitempty"`
-	// Vertices that edges connect are one region, named by the lowest id among them; 0: the vertex is connected to none, and
-	// each of its subtasks restarts by itself.
+	// Vertices that are connected by edges form a region, which is identified by their lowest id. 0 means that the vertex
+	// has no edges, and each of its subtasks restarts independently.
 	Region        uint32 `protobuf:"varint,14,opt,name=region,proto3" json:"region,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1682,13 +1681,13 @@ func (x *Vertex) GetRegion() uint32 {
 // Edge is an edge of the job graph on which records move between subtasks.
 type Edge struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the job's edges, from 1 in the order of the specification.
+	// The job's edges are numbered from 1, in the order of the specification.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Vertex.id of the sender.
 	From        uint32 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	FromUid     string `protobuf:"bytes,3,opt,name=from_uid,json=fromUid,proto3" json:"from_uid,omitempty"`
 	OperatorUid string `protobuf:"bytes,4,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// Which of the inputs of operator_uid it is, from 0.
+	// The index of this edge among the inputs of operator_uid, from 0.
 	Input         uint32          `protobuf:"varint,5,opt,name=input,proto3" json:"input,omitempty"`
 	Partitioning  v1.Partitioning `protobuf:"varint,6,opt,name=partitioning,proto3,enum=holdfast.v1.Partitioning" json:"partitioning,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1787,38 +1786,39 @@ type Subtask struct {
 	FinishedPositions  []*v1.Position   `protobuf:"bytes,15,rep,name=finished_positions,json=finishedPositions,proto3" json:"finished_positions,omitempty"`
 	// Id of the newest aborted checkpoint in which this attempt took part.
 	LastAborted uint64 `protobuf:"varint,16,opt,name=last_aborted,json=lastAborted,proto3" json:"last_aborted,omitempty"`
-	// Keys and values of the changes since the last ack.
+	// The size of the keys and values that were flushed since the last ack.
 	FlushedBytes uint64 `protobuf:"varint,17,opt,name=flushed_bytes,json=flushedBytes,proto3" json:"flushed_bytes,omitempty"`
-	// Without checkpoints, of a backend on hosts: the process of a node that has the
-	// working state. Empty: there is none yet.
+	// For a backend on hosts without checkpoints: the node process that holds the working state. Empty before the first
+	// assignment.
 	HomeNodeId      string `protobuf:"bytes,18,opt,name=home_node_id,json=homeNodeId,proto3" json:"home_node_id,omitempty"`
 	HomeIncarnation string `protobuf:"bytes,19,opt,name=home_incarnation,json=homeIncarnation,proto3" json:"home_incarnation,omitempty"`
-	// Chunks of LoadState that this attempt has taken.
+	// How many LoadState chunks this attempt has applied.
 	LoadedChunks uint64 `protobuf:"varint,20,opt,name=loaded_chunks,json=loadedChunks,proto3" json:"loaded_chunks,omitempty"`
 	// The state of this attempt is still being restored.
 	Loading         bool              `protobuf:"varint,21,opt,name=loading,proto3" json:"loading,omitempty"`
 	FinishedHandles []*v1.StateHandle `protobuf:"bytes,22,rep,name=finished_handles,json=finishedHandles,proto3" json:"finished_handles,omitempty"`
 	FinishedBytes   uint64            `protobuf:"varint,23,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	// Index of the Assign that made the home: state that a host has under another one
-	// is of no use.
+	// The index of the Assign that created the home. State that a host keeps under another index is useless.
 	HomeOrigin uint64 `protobuf:"varint,24,opt,name=home_origin,json=homeOrigin,proto3" json:"home_origin,omitempty"`
-	// The home's process is gone with the state.
+	// The home's process has died, and the state is lost.
 	HomeLost bool `protobuf:"varint,25,opt,name=home_lost,json=homeLost,proto3" json:"home_lost,omitempty"`
 	// Without checkpoints: the attempt that began from the job's restore.
 	RestoredAttempt uint64 `protobuf:"varint,26,opt,name=restored_attempt,json=restoredAttempt,proto3" json:"restored_attempt,omitempty"`
-	// The operator gave its attempt up, for another stream: it is not taken back.
+	// The worker gave up the attempt and opened another stream. The loss cannot be revoked.
 	GivenUp bool `protobuf:"varint,27,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
-	// Attempts that ended since a completed checkpoint had other positions, and nobody knows at which record.
+	// How many attempts have ended on an unknown record since a completed checkpoint last advanced the positions.
 	EndsWithoutCheckpoint uint32 `protobuf:"varint,28,opt,name=ends_without_checkpoint,json=endsWithoutCheckpoint,proto3" json:"ends_without_checkpoint,omitempty"`
-	// Records that were in hand when attempts ended, and that no completed checkpoint has got past.
+	// Records that were being processed when attempts ended, and that no completed checkpoint has passed.
 	Suspected []*SuspectedRecord `protobuf:"bytes,29,rep,name=suspected,proto3" json:"suspected,omitempty"`
 	// Records that ended attempts, and are treated as failed.
 	FailedRecords []*v1.RecordPlace `protobuf:"bytes,30,rep,name=failed_records,json=failedRecords,proto3" json:"failed_records,omitempty"`
-	// Without checkpoints: the next attempt reads on from the cut of this one, behind which nothing was processed.
+	// For a job without checkpoints: the savepoint after which this attempt processed nothing. The next attempt continues
+	// reading from there.
 	StandsAt uint64 `protobuf:"varint,31,opt,name=stands_at,json=standsAt,proto3" json:"stands_at,omitempty"`
 	// From cluster version 7 on: the attempt ends when this checkpoint completes. See BeginCheckpoint.stopping_node_ids.
 	LeavesAt uint64 `protobuf:"varint,32,opt,name=leaves_at,json=leavesAt,proto3" json:"leaves_at,omitempty"`
-	// From cluster version 8 on: the attempt ended as planned, to move the subtask. The next one is no restart.
+	// From cluster version 8 on: the attempt ended as planned, to move the subtask. The next attempt does not count as a
+	// restart.
 	Moved bool `protobuf:"varint,33,opt,name=moved,proto3" json:"moved,omitempty"`
 	// The totals of its chain in the restore point of the attempt, or at its end once it has finished. From cluster version 8 on.
 	Totals []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
@@ -2112,12 +2112,12 @@ func (x *Subtask) GetKeeperNodeId() string {
 	return ""
 }
 
-// SuspectedRecord is a record that was in hand when attempts ended.
+// SuspectedRecord is a record that was being processed when attempts ended.
 type SuspectedRecord struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Record *v1.RecordPlace        `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
 	Ends   uint32                 `protobuf:"varint,2,opt,name=ends,proto3" json:"ends,omitempty"`
-	// When the first of them was.
+	// When the first of those attempts ended.
 	FirstMs       int64 `protobuf:"varint,3,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -26,13 +26,13 @@ type Role int32
 
 const (
 	Role_ROLE_UNSPECIFIED Role = 0
-	// Jobs, their checkpoints and failures, and the nodes; no state.
+	// View jobs, their checkpoints and failures, and the nodes, but not state.
 	Role_ROLE_LOOK Role = 1
-	// State, live and in checkpoints and savepoints.
+	// Read state, both live and in checkpoints and savepoints.
 	Role_ROLE_READ_STATE Role = 2
 	// Submit a job and work for it. It includes READ_STATE, since a worker is given the state.
 	Role_ROLE_RUN_JOBS Role = 3
-	// Savepoints, stop, cancel, rescale, decisions about sinks. With RUN_JOBS: take a job over.
+	// Take savepoints, stop, cancel and rescale jobs, and decide about sinks. Together with RUN_JOBS, take over a job.
 	Role_ROLE_OPERATE Role = 4
 	// Everything, for all jobs: also members, backups and rules.
 	Role_ROLE_ADMINISTER Role = 5
@@ -89,7 +89,7 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 // In a pattern * stands for any characters.
 type Rules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Rises by one with each change; 0: there never were any.
+	// Rises by one with each change. 0 means that no rules were ever set.
 	Revision uint64         `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Grants   []*Grant       `protobuf:"bytes,2,rep,name=grants,proto3" json:"grants,omitempty"`
 	Secrets  []*SecretGrant `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`
@@ -229,7 +229,7 @@ type Grant struct {
 	// A pattern of names.
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	Role  Role   `protobuf:"varint,3,opt,name=role,proto3,enum=holdfast.v1.Role" json:"role,omitempty"`
-	// A pattern of job names; * of ADMINISTER.
+	// A pattern of job names. It must be * for ADMINISTER.
 	Jobs          string `protobuf:"bytes,4,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -388,13 +388,13 @@ type WhoAmIResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Groups []string               `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
-	// By what the node knows the caller: certificate, token, oidc, socket; empty: the caller is anonymous.
+	// How the node identified the caller: certificate, token, oidc or socket. Empty for an anonymous caller.
 	Source string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
-	// When that is no longer valid, ms since 1970; 0: never.
+	// When the credential expires, in ms since 1970. 0 means never.
 	ExpiresMs int64 `protobuf:"varint,4,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
 	// There are no rules: every client may do everything.
 	Unrestricted bool `protobuf:"varint,5,opt,name=unrestricted,proto3" json:"unrestricted,omitempty"`
-	// Those that apply to the caller.
+	// The grants that apply to the caller.
 	Grants        []*Grant `protobuf:"bytes,6,rep,name=grants,proto3" json:"grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -511,7 +511,7 @@ func (*GetRulesRequest) Descriptor() ([]byte, []int) {
 type GetRulesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Rules *Rules                 `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
-	// Who administers by the configuration of the node that answers, whatever the rules say.
+	// The administrators that the answering node's configuration names, regardless of the rules.
 	NodeGrants    []*Grant `protobuf:"bytes,2,rep,name=node_grants,json=nodeGrants,proto3" json:"node_grants,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -563,9 +563,10 @@ func (x *GetRulesResponse) GetNodeGrants() []*Grant {
 
 type SetRulesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// With the revision that they replace.
+	// The new rules, with the revision that they replace.
 	Rules *Rules `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
-	// Accept rules by which the caller no longer administers, and none at all. Rules by which nobody does are always refused.
+	// Also accept empty rules, and rules under which the caller is no longer an administrator. Rules without any
+	// administrator are always refused.
 	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -617,9 +618,9 @@ func (x *SetRulesRequest) GetForce() bool {
 
 type SetRulesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As the cluster has them.
+	// The rules as the cluster has stored them.
 	Rules *Rules `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
-	// Jobs that are alive and name a secret which they may no longer use.
+	// Warnings about live jobs that name a secret which they may no longer use.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

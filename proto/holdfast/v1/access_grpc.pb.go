@@ -28,16 +28,16 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// AccessService says who may do what. A caller of any service is known by the header
-// `authorization: Bearer TOKEN`, else by its client certificate. Any call may be refused with
-// UNAUTHENTICATED or PERMISSION_DENIED; sending it again does not help.
+// AccessService manages permissions. Every service identifies its caller by the header `authorization: Bearer TOKEN`,
+// or else by the client certificate. Any call may be refused with UNAUTHENTICATED or PERMISSION_DENIED; retrying does
+// not help.
 type AccessServiceClient interface {
-	// WhoAmI tells as whom the node knows the caller. It needs no role and no leader.
+	// WhoAmI returns the identity that the node sees for the caller. It needs no role and no leader.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
 	// GetRules returns the rules as they are committed.
 	GetRules(ctx context.Context, in *GetRulesRequest, opts ...grpc.CallOption) (*GetRulesResponse, error)
-	// SetRules replaces all rules. RULES_CHANGED: they are no longer those that the caller has read.
-	// From cluster version 7 on.
+	// SetRules replaces all rules. It fails with RULES_CHANGED if the rules have changed since the caller read them. From
+	// cluster version 7 on.
 	SetRules(ctx context.Context, in *SetRulesRequest, opts ...grpc.CallOption) (*SetRulesResponse, error)
 }
 
@@ -83,16 +83,16 @@ func (c *accessServiceClient) SetRules(ctx context.Context, in *SetRulesRequest,
 // All implementations must embed UnimplementedAccessServiceServer
 // for forward compatibility.
 //
-// AccessService says who may do what. A caller of any service is known by the header
-// `authorization: Bearer TOKEN`, else by its client certificate. Any call may be refused with
-// UNAUTHENTICATED or PERMISSION_DENIED; sending it again does not help.
+// AccessService manages permissions. Every service identifies its caller by the header `authorization: Bearer TOKEN`,
+// or else by the client certificate. Any call may be refused with UNAUTHENTICATED or PERMISSION_DENIED; retrying does
+// not help.
 type AccessServiceServer interface {
-	// WhoAmI tells as whom the node knows the caller. It needs no role and no leader.
+	// WhoAmI returns the identity that the node sees for the caller. It needs no role and no leader.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
 	// GetRules returns the rules as they are committed.
 	GetRules(context.Context, *GetRulesRequest) (*GetRulesResponse, error)
-	// SetRules replaces all rules. RULES_CHANGED: they are no longer those that the caller has read.
-	// From cluster version 7 on.
+	// SetRules replaces all rules. It fails with RULES_CHANGED if the rules have changed since the caller read them. From
+	// cluster version 7 on.
 	SetRules(context.Context, *SetRulesRequest) (*SetRulesResponse, error)
 	mustEmbedUnimplementedAccessServiceServer()
 }

@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Membership is what a node is to its cluster, as it knows.
+// Membership is a node's own view of its membership in the cluster.
 type Membership int32
 
 const (
@@ -127,11 +127,11 @@ type ClusterServiceDescribeResponse struct {
 	ServerVersion string    `protobuf:"bytes,10,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
 	// Commands, apart from Raft's own entries, that this node has applied since it started.
 	CommandsApplied uint64 `protobuf:"varint,11,opt,name=commands_applied,json=commandsApplied,proto3" json:"commands_applied,omitempty"`
-	// The version of commands that the log may hold, as committed and applied here.
+	// The committed cluster version, as far as this node has applied the log.
 	ClusterVersion uint32 `protobuf:"varint,12,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	// host:port of the HTTP port of the node that answers: /metrics, /healthz, /readyz. Empty: it has none.
 	MetricsAddress string `protobuf:"bytes,20,opt,name=metrics_address,json=metricsAddress,proto3" json:"metrics_address,omitempty"`
-	// What the answering node is to the cluster.
+	// The answering node's membership in the cluster.
 	Membership Membership `protobuf:"varint,22,opt,name=membership,proto3,enum=holdfast.v1.Membership" json:"membership,omitempty"`
 	// The address of the answering node for other nodes.
 	PeerAddress   string `protobuf:"bytes,23,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
@@ -289,7 +289,7 @@ type Member struct {
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	// The member was started as an agent: it never has a vote.
 	Agent bool `protobuf:"varint,20,opt,name=agent,proto3" json:"agent,omitempty"`
-	// Since when nothing was heard of an agent. Only the leader knows.
+	// How long the agent has been silent. Only the leader knows this.
 	SilentMs      uint64 `protobuf:"varint,21,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -402,7 +402,7 @@ func (x *Member) GetSilentMs() uint64 {
 	return 0
 }
 
-// Limits are told to each client in Welcome. Bytes unless the name says else.
+// Limits are sent to each client in Welcome. They are in bytes unless the name says otherwise.
 type Limits struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	MessageBytes       uint32                 `protobuf:"varint,1,opt,name=message_bytes,json=messageBytes,proto3" json:"message_bytes,omitempty"`
@@ -411,11 +411,11 @@ type Limits struct {
 	FlushBytes         uint32                 `protobuf:"varint,4,opt,name=flush_bytes,json=flushBytes,proto3" json:"flush_bytes,omitempty"`
 	FlushesInFlight    uint32                 `protobuf:"varint,5,opt,name=flushes_in_flight,json=flushesInFlight,proto3" json:"flushes_in_flight,omitempty"`
 	FlushBytesInFlight uint32                 `protobuf:"varint,6,opt,name=flush_bytes_in_flight,json=flushBytesInFlight,proto3" json:"flush_bytes_in_flight,omitempty"`
-	// Keys in one Get.
+	// The maximum number of keys in one Get.
 	GetKeys uint32 `protobuf:"varint,7,opt,name=get_keys,json=getKeys,proto3" json:"get_keys,omitempty"`
-	// Contents of all operator states of a subtask, by the job's state backend.
+	// The maximum size of all operator states of a subtask. It depends on the job's state backend.
 	OperatorStateBytes uint32 `protobuf:"varint,8,opt,name=operator_state_bytes,json=operatorStateBytes,proto3" json:"operator_state_bytes,omitempty"`
-	// SinkOutput messages that were not answered by SinkAck.
+	// The maximum number of SinkOutput messages that await a SinkAck.
 	OutputsInFlight uint32 `protobuf:"varint,9,opt,name=outputs_in_flight,json=outputsInFlight,proto3" json:"outputs_in_flight,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -700,9 +700,9 @@ func (x *ReplicaHash) GetError() string {
 
 type AddNodeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The peer address of the node, which must run.
+	// The peer address of the node, which must be running.
 	PeerAddress string `protobuf:"bytes,1,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
-	// Its node id; empty: whichever node answers there.
+	// The expected node id. If empty, any node at that address is accepted.
 	NodeId        string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -896,7 +896,7 @@ func (x *RemoveNodeResponse) GetMember() *Member {
 
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name or node id of the voter; empty: the one that is furthest.
+	// The name or node id of the voter. If empty, the voter with the most recent log is chosen.
 	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -986,8 +986,8 @@ func (x *TransferLeadershipResponse) GetLeader() *Member {
 
 type SaveSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Do not ask the leader how far the log is: the file may lack the newest
-	// entries. It is the way when there is no leader.
+	// Do not ask the leader for the current log index, so the file may lack the newest entries. Use this when there
+	// is no leader.
 	Stale         bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1122,14 +1122,14 @@ func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
 
 type ListBackupsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where they go; empty: the leader has no schedule.
+	// The backup directory. Empty if the leader has no backup schedule.
 	Directory  string `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
 	IntervalMs uint64 `protobuf:"varint,2,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
-	// When the next one is due, ms since 1970.
+	// When the next backup is due, in ms since 1970.
 	NextMs int64 `protobuf:"varint,3,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
-	// Why the schedule is not met; empty: it is.
+	// Why backups are not being written on schedule, or empty if they are.
 	Problem string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
-	// Complete ones of this cluster, newest first.
+	// The complete backups of this cluster, newest first.
 	Backups       []*Backup `protobuf:"bytes,5,rep,name=backups,proto3" json:"backups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1276,7 +1276,7 @@ type BackupSavepoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the job.
 	Job string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// Empty if there is none; error says why.
+	// The path of the savepoint. If it is empty, error says why.
 	Path          string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
 	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1374,7 +1374,7 @@ type ListQuotasResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order of their subjects, with the built-in defaults.
 	Quotas []*Quota `protobuf:"bytes,1,rep,name=quotas,proto3" json:"quotas,omitempty"`
-	// Of the cluster, of each user with a job, and of each job that has not ended.
+	// The usage of the cluster, of each user with a job, and of each job that has not ended.
 	Usage         []*Usage `protobuf:"bytes,2,rep,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

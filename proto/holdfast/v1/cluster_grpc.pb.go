@@ -34,21 +34,20 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ClusterService tells about the nodes.
+// ClusterService describes and administers the cluster's nodes.
 type ClusterServiceClient interface {
 	// Describe answers from this node's own view and needs no leader.
 	Describe(ctx context.Context, in *ClusterServiceDescribeRequest, opts ...grpc.CallOption) (*ClusterServiceDescribeResponse, error)
 	// VerifyReplicas marks one index in the log and compares the hash of the
 	// whole replicated state of every reachable member at that index.
 	VerifyReplicas(ctx context.Context, in *VerifyReplicasRequest, opts ...grpc.CallOption) (*VerifyReplicasResponse, error)
-	// AddNode makes a node that was started to join a member: first without a
-	// vote, then, when it has caught up, with one. Any node answers; it asks the
-	// leader. Safe to repeat: a node that is a voter already stays one.
+	// AddNode adds a node that was started to join the cluster. The node is a non-voter until it has caught up, and
+	// then becomes a voter. Any node accepts the call and forwards it to the leader. Safe to repeat: a voter stays a
+	// voter.
 	AddNode(ctx context.Context, in *AddNodeRequest, opts ...grpc.CallOption) (*AddNodeResponse, error)
-	// RemoveNode takes a member out of the cluster for ever: to come back it needs
-	// an empty data directory and AddNode. A leader is made a follower first. A
-	// removal after which the cluster could lose no further node, or none that
-	// could commit, is refused with QUORUM_AT_RISK.
+	// RemoveNode permanently removes a member; to return, it needs an empty data directory and AddNode. A leader
+	// first hands over its leadership. The call fails with QUORUM_AT_RISK if the remaining cluster could not commit,
+	// or could not survive the loss of another node.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
 	// TransferLeadership hands leadership to another voter and answers when it
 	// leads.
@@ -56,9 +55,9 @@ type ClusterServiceClient interface {
 	// SaveSnapshot streams the whole replicated state as a file, from this node's
 	// copy. The file carries its own checksums.
 	SaveSnapshot(ctx context.Context, in *SaveSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SaveSnapshotResponse], error)
-	// ListBackups tells of the backups that the leader writes on a schedule.
+	// ListBackups lists the backups that the leader writes on a schedule.
 	ListBackups(ctx context.Context, in *ListBackupsRequest, opts ...grpc.CallOption) (*ListBackupsResponse, error)
-	// ListQuotas returns the quotas and what is used of them.
+	// ListQuotas returns the quotas and the current usage.
 	ListQuotas(ctx context.Context, in *ListQuotasRequest, opts ...grpc.CallOption) (*ListQuotasResponse, error)
 	// SetQuota changes or removes the quota of one subject. It needs cluster version 8.
 	SetQuota(ctx context.Context, in *SetQuotaRequest, opts ...grpc.CallOption) (*SetQuotaResponse, error)
@@ -175,21 +174,20 @@ func (c *clusterServiceClient) SetQuota(ctx context.Context, in *SetQuotaRequest
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// ClusterService tells about the nodes.
+// ClusterService describes and administers the cluster's nodes.
 type ClusterServiceServer interface {
 	// Describe answers from this node's own view and needs no leader.
 	Describe(context.Context, *ClusterServiceDescribeRequest) (*ClusterServiceDescribeResponse, error)
 	// VerifyReplicas marks one index in the log and compares the hash of the
 	// whole replicated state of every reachable member at that index.
 	VerifyReplicas(context.Context, *VerifyReplicasRequest) (*VerifyReplicasResponse, error)
-	// AddNode makes a node that was started to join a member: first without a
-	// vote, then, when it has caught up, with one. Any node answers; it asks the
-	// leader. Safe to repeat: a node that is a voter already stays one.
+	// AddNode adds a node that was started to join the cluster. The node is a non-voter until it has caught up, and
+	// then becomes a voter. Any node accepts the call and forwards it to the leader. Safe to repeat: a voter stays a
+	// voter.
 	AddNode(context.Context, *AddNodeRequest) (*AddNodeResponse, error)
-	// RemoveNode takes a member out of the cluster for ever: to come back it needs
-	// an empty data directory and AddNode. A leader is made a follower first. A
-	// removal after which the cluster could lose no further node, or none that
-	// could commit, is refused with QUORUM_AT_RISK.
+	// RemoveNode permanently removes a member; to return, it needs an empty data directory and AddNode. A leader
+	// first hands over its leadership. The call fails with QUORUM_AT_RISK if the remaining cluster could not commit,
+	// or could not survive the loss of another node.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
 	// TransferLeadership hands leadership to another voter and answers when it
 	// leads.
@@ -197,9 +195,9 @@ type ClusterServiceServer interface {
 	// SaveSnapshot streams the whole replicated state as a file, from this node's
 	// copy. The file carries its own checksums.
 	SaveSnapshot(*SaveSnapshotRequest, grpc.ServerStreamingServer[SaveSnapshotResponse]) error
-	// ListBackups tells of the backups that the leader writes on a schedule.
+	// ListBackups lists the backups that the leader writes on a schedule.
 	ListBackups(context.Context, *ListBackupsRequest) (*ListBackupsResponse, error)
-	// ListQuotas returns the quotas and what is used of them.
+	// ListQuotas returns the quotas and the current usage.
 	ListQuotas(context.Context, *ListQuotasRequest) (*ListQuotasResponse, error)
 	// SetQuota changes or removes the quota of one subject. It needs cluster version 8.
 	SetQuota(context.Context, *SetQuotaRequest) (*SetQuotaResponse, error)

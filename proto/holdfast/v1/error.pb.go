@@ -36,7 +36,7 @@ const (
 	ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT ErrorReason = 2
 	// The fencing token is not the current one. Metadata: token, attempt.
 	ErrorReason_ERROR_REASON_FENCED ErrorReason = 3
-	// The checkpoint was completed or aborted before. Ignore.
+	// The checkpoint was already completed or aborted. Clients ignore this error.
 	ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED ErrorReason = 4
 	// A frame that this protocol does not allow here. The stream ends.
 	ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION ErrorReason = 5
@@ -44,9 +44,9 @@ const (
 	ErrorReason_ERROR_REASON_STATE_TOO_LARGE ErrorReason = 6
 	// A key or a value is above its limit.
 	ErrorReason_ERROR_REASON_VALUE_TOO_LARGE ErrorReason = 7
-	// A bound of the node is reached; see RetryInfo.
+	// A limit of the node is reached; see RetryInfo.
 	ErrorReason_ERROR_REASON_OVERLOADED ErrorReason = 8
-	// A descriptor or a value does not fit the state that is there.
+	// A descriptor or a value does not match the existing state.
 	ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE ErrorReason = 9
 	// The offset to start from no longer exists. Metadata: topic, partition,
 	// offset, first available offset. The job is SUSPENDED.
@@ -60,11 +60,11 @@ const (
 	ErrorReason_ERROR_REASON_JOB_TERMINATED ErrorReason = 14
 	// A job of this name runs with another specification. Metadata: difference.
 	ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS ErrorReason = 15
-	// The specification is not one that can run. Metadata: field.
+	// The specification is invalid. Metadata: field.
 	ErrorReason_ERROR_REASON_INVALID_JOB_SPEC ErrorReason = 16
 	// The request's fields are not valid. Metadata: field.
 	ErrorReason_ERROR_REASON_INVALID_REQUEST ErrorReason = 17
-	// The job is not in a state in which this can be done. Metadata: status.
+	// The job's status does not allow this request. Metadata: status.
 	ErrorReason_ERROR_REASON_JOB_STATE           ErrorReason = 18
 	ErrorReason_ERROR_REASON_OPERATION_NOT_FOUND ErrorReason = 19
 	ErrorReason_ERROR_REASON_STATE_NOT_FOUND     ErrorReason = 20
@@ -76,7 +76,7 @@ const (
 	ErrorReason_ERROR_REASON_ATTEMPT_REFUSED ErrorReason = 23
 	// User code failed.
 	ErrorReason_ERROR_REASON_USER_CODE ErrorReason = 24
-	// Something outside failed, a broker for example.
+	// An external system failed, for example a broker.
 	ErrorReason_ERROR_REASON_EXTERNAL ErrorReason = 25
 	// A bug in Holdfast or in a client.
 	ErrorReason_ERROR_REASON_INTERNAL ErrorReason = 26
@@ -95,8 +95,8 @@ const (
 	// The node does not have the method, or the service, that was called. Metadata:
 	// method.
 	ErrorReason_ERROR_REASON_METHOD_NOT_FOUND ErrorReason = 33
-	// A file of a checkpoint or savepoint is missing, damaged or foreign: nothing is
-	// restored instead of it.
+	// A file of a checkpoint or savepoint is missing, damaged or from another snapshot. No other state is restored in
+	// its place.
 	ErrorReason_ERROR_REASON_RESTORE_FAILED ErrorReason = 34
 	// The snapshot has state that the job does not: --allow-non-restored-state.
 	ErrorReason_ERROR_REASON_NON_RESTORED_STATE ErrorReason = 35
@@ -104,45 +104,42 @@ const (
 	ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE ErrorReason = 36
 	// The directory lies outside the allowed roots, or its scheme is not configured.
 	ErrorReason_ERROR_REASON_PATH_NOT_ALLOWED ErrorReason = 37
-	// The checkpoint stands, its export into a savepoint failed.
+	// The checkpoint completed, but writing it as a savepoint failed.
 	ErrorReason_ERROR_REASON_SAVEPOINT_FAILED ErrorReason = 38
-	// The marker of a sink in Kafka is gone, or is not one that this cluster has written:
-	// a person decides (`holdfast sink resolve`). Metadata: sink, topic.
+	// The marker of a sink in Kafka is gone, or was not written by this cluster. The user must decide (`holdfast sink
+	// resolve`). Metadata: sink, topic.
 	ErrorReason_ERROR_REASON_SINK_MARKER_LOST ErrorReason = 39
-	// Another release of the program has taken the job over and has its processes, or had them a moment ago: this one
-	// stands by. UNAVAILABLE. Metadata: generation, release.
+	// Another release has taken over the job and has processes, or had them a moment ago, so this release stands by.
+	// UNAVAILABLE. Metadata: generation, release.
 	ErrorReason_ERROR_REASON_SUPERSEDED ErrorReason = 40
 	// The job is locked, or its generation is not the one that was to be replaced. Metadata: generation.
 	ErrorReason_ERROR_REASON_JOB_LOCKED ErrorReason = 41
 	// More records failed than the job tolerates. The job is SUSPENDED.
 	ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS ErrorReason = 42
-	// One record ends attempt after attempt. The job is SUSPENDED. Metadata: topic, partition, offset.
+	// The same record keeps ending attempts. The job is SUSPENDED. Metadata: topic, partition, offset.
 	ErrorReason_ERROR_REASON_RECORD_ENDS_ATTEMPTS ErrorReason = 43
 	// The processes of a job offer fewer slots than it needs.
 	ErrorReason_ERROR_REASON_NOT_ENOUGH_SLOTS ErrorReason = 50
-	// This node is no member of its cluster: it waits to be added, or was removed.
-	// Another node may answer.
+	// This node is not a member of its cluster: it waits to be added, or was removed. Another node may answer.
 	ErrorReason_ERROR_REASON_NOT_A_MEMBER ErrorReason = 60
 	// The cluster has no such node. Metadata: node.
 	ErrorReason_ERROR_REASON_NODE_NOT_FOUND ErrorReason = 61
-	// Nobody, or something else than the node that is meant, answers at an address.
-	// Metadata: address.
+	// Nothing answers at an address, or something other than the expected node. Metadata: address.
 	ErrorReason_ERROR_REASON_NODE_UNREACHABLE ErrorReason = 62
-	// The node cannot become a member as it is: it has another cluster, or was
-	// removed from this one. Metadata: node.
+	// The node cannot be added with its current data: it belongs to another cluster, or was removed from this one.
+	// Metadata: node.
 	ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE ErrorReason = 63
-	// The removal would leave the cluster without a majority, or without one to
-	// spare. Metadata: node.
+	// The removal would leave the cluster without a majority, or unable to lose another node. Metadata: node.
 	ErrorReason_ERROR_REASON_QUORUM_AT_RISK ErrorReason = 64
-	// Leadership stayed where it is, or the change of members was not done in time.
+	// A leadership transfer or a membership change did not complete in time.
 	ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED ErrorReason = 65
-	// The caller presented nothing where that is needed, or a token that is unknown or has expired.
+	// The caller presented no credentials although they are required, or a token that is unknown or has expired.
 	ErrorReason_ERROR_REASON_UNAUTHENTICATED ErrorReason = 70
 	// The caller lacks a role, or the job may not use a secret. Metadata: role or secret, job.
 	ErrorReason_ERROR_REASON_PERMISSION_DENIED ErrorReason = 71
 	// Somebody else has changed the rules meanwhile: read them again.
 	ErrorReason_ERROR_REASON_RULES_CHANGED ErrorReason = 72
-	// The node cannot get the keys of the OIDC issuer, and so cannot judge a token. Another node may.
+	// The node cannot get the keys of the OIDC issuer, and so cannot validate a token. Another node may be able to.
 	ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE ErrorReason = 73
 	// A job, its owner or the cluster uses more than a quota allows, or would. Metadata: subject, resource, used, limit.
 	ErrorReason_ERROR_REASON_QUOTA_EXCEEDED ErrorReason = 80
@@ -299,7 +296,7 @@ func (ErrorReason) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_error_proto_rawDescGZIP(), []int{0}
 }
 
-// Outcome tells what became of a request that failed.
+// Outcome says whether a failed request had any effect.
 type Outcome int32
 
 const (
@@ -308,7 +305,7 @@ const (
 	Outcome_OUTCOME_NOT_APPLIED Outcome = 1
 	// It may or may not have been applied. Send again with the same id.
 	Outcome_OUTCOME_UNKNOWN Outcome = 2
-	// Decided; sending again changes nothing.
+	// The answer is final; sending the request again changes nothing.
 	Outcome_OUTCOME_FINAL Outcome = 3
 )
 
@@ -360,7 +357,7 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 type Error struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Reason ErrorReason            `protobuf:"varint,1,opt,name=reason,proto3,enum=holdfast.v1.ErrorReason" json:"reason,omitempty"`
-	// One sentence for a person: the thing, and the remedy.
+	// One sentence for the user: what went wrong, and what to do.
 	Message       string            `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,3,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Outcome       Outcome           `protobuf:"varint,4,opt,name=outcome,proto3,enum=holdfast.v1.Outcome" json:"outcome,omitempty"`

@@ -21,13 +21,13 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// RecordErrorAction says what becomes of a record on which a deserializer, a key selector or a function fails.
+// RecordErrorAction says what happens to a record on which a deserializer, a key selector or a function fails.
 type RecordErrorAction int32
 
 const (
 	// The attempt fails, and begins again before the record.
 	RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED RecordErrorAction = 0
-	// What the record did is undone, and the attempt continues with the next one.
+	// The record's effects are undone, and the attempt continues with the next record.
 	RecordErrorAction_RECORD_ERROR_ACTION_SKIP RecordErrorAction = 1
 	// As SKIP, and the record goes to a sink of the specification.
 	RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER RecordErrorAction = 2
@@ -145,7 +145,7 @@ const (
 	// By key, where the program declares that the source is partitioned by that
 	// key already: the key group of a record is its source partition.
 	Partitioning_PARTITIONING_CO_PARTITIONED Partitioning = 3
-	// To one subtask after the other, or to the one that the program names. From cluster version 5 on.
+	// To each subtask in turn, or to the subtask that the program names. From cluster version 5 on.
 	Partitioning_PARTITIONING_REBALANCE Partitioning = 4
 	// To every subtask. From cluster version 5 on.
 	Partitioning_PARTITIONING_BROADCAST Partitioning = 5
@@ -198,7 +198,7 @@ func (Partitioning) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
-// OperatorStateMode says what a subtask has, and which of it each new subtask gets.
+// OperatorStateMode says whether an operator state is a list or a map, and how a restore distributes it.
 type OperatorStateMode int32
 
 const (
@@ -206,9 +206,9 @@ const (
 	// A list. At another parallelism each element goes to one subtask; at the same one
 	// every subtask gets its own back. Flink's getListState.
 	OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE OperatorStateMode = 1
-	// A list. Each subtask gets the elements of all. Flink's getUnionListState.
+	// A list. Each subtask gets the elements of all subtasks. Flink's getUnionListState.
 	OperatorStateMode_OPERATOR_STATE_MODE_UNION OperatorStateMode = 2
-	// A map. Each subtask gets the map of one. Flink's getBroadcastState.
+	// A map. Each subtask gets the map of one old subtask. Flink's getBroadcastState.
 	OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST OperatorStateMode = 3
 )
 
@@ -424,7 +424,7 @@ type DeliveryGuarantee int32
 const (
 	DeliveryGuarantee_DELIVERY_GUARANTEE_UNSPECIFIED DeliveryGuarantee = 0
 	DeliveryGuarantee_DELIVERY_GUARANTEE_NONE        DeliveryGuarantee = 1
-	// A checkpoint is ready only when the output before its cut is confirmed.
+	// A checkpoint waits until the output before its barrier is confirmed.
 	DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE DeliveryGuarantee = 2
 	// The host publishes the output of a checkpoint once that is completed.
 	DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE DeliveryGuarantee = 3
@@ -525,9 +525,8 @@ func (CheckpointStorage) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
-// CheckpointRetention: Flink's execution.checkpointing.externalized-checkpoint-retention.
-// It says what becomes of the completed checkpoints of a job that ended before its
-// end: cancelled or failed.
+// CheckpointRetention corresponds to Flink's execution.checkpointing.externalized-checkpoint-retention. It says what
+// happens to the completed checkpoints of a job that was cancelled or failed.
 type CheckpointRetention int32
 
 const (
@@ -636,12 +635,12 @@ type JobStatus int32
 
 const (
 	JobStatus_JOB_STATUS_UNSPECIFIED JobStatus = 0
-	// Made; not every subtask was assigned yet.
+	// The job exists, but not every subtask has been assigned yet.
 	JobStatus_JOB_STATUS_CREATED JobStatus = 1
 	JobStatus_JOB_STATUS_RUNNING JobStatus = 2
 	// A subtask failed and waits for its restart.
 	JobStatus_JOB_STATUS_RESTARTING JobStatus = 3
-	// Stopped with its checkpoints kept until a person resumes or cancels it.
+	// The job is stopped, and keeps its checkpoints until the user resumes or cancels it.
 	JobStatus_JOB_STATUS_SUSPENDED JobStatus = 4
 	JobStatus_JOB_STATUS_FINISHED  JobStatus = 5
 	JobStatus_JOB_STATUS_CANCELED  JobStatus = 6
@@ -703,12 +702,12 @@ type SubtaskStatus int32
 
 const (
 	SubtaskStatus_SUBTASK_STATUS_UNSPECIFIED SubtaskStatus = 0
-	// No process has it yet, or the one that had it is gone.
+	// No process runs the subtask yet, or its process is gone.
 	SubtaskStatus_SUBTASK_STATUS_WAITING  SubtaskStatus = 1
 	SubtaskStatus_SUBTASK_STATUS_RUNNING  SubtaskStatus = 2
 	SubtaskStatus_SUBTASK_STATUS_FAILED   SubtaskStatus = 3
 	SubtaskStatus_SUBTASK_STATUS_FINISHED SubtaskStatus = 4
-	// The job ended, CANCELED or FAILED, and this subtask had not.
+	// The job was CANCELED or FAILED before this subtask finished.
 	SubtaskStatus_SUBTASK_STATUS_CANCELED SubtaskStatus = 5
 )
 
@@ -759,17 +758,18 @@ func (SubtaskStatus) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
-// OutputMode says who goes on with the sinks of the guarantee EXACTLY_ONCE of a snapshot.
+// OutputMode says which job continues the EXACTLY_ONCE sinks of a snapshot.
 type OutputMode int32
 
 const (
-	// TAKE_OVER if the job that made it is over; refused where it is not, or where nobody
-	// can know.
+	// TAKE_OVER if the job that wrote the snapshot has ended. The restore is refused if that job is alive, or if its
+	// status is unknown.
 	OutputMode_OUTPUT_MODE_UNSPECIFIED OutputMode = 0
-	// The job that made it is over: what it had not published up to the snapshot is, what
-	// came later is not, and its sinks are closed.
+	// The job that wrote the snapshot has ended. Its output up to the snapshot is published, its later output is not, and
+	// its sinks are closed.
 	OutputMode_OUTPUT_MODE_TAKE_OVER OutputMode = 1
-	// The job that made it goes on: both publish what the snapshot has, once together.
+	// The job that wrote the snapshot keeps running. Either job may publish the snapshot's output, and it is published
+	// only once.
 	OutputMode_OUTPUT_MODE_FORK OutputMode = 2
 )
 
@@ -814,15 +814,15 @@ func (OutputMode) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
-// ClaimMode says whose the files of the restored snapshot are.
+// ClaimMode says who owns the files of the restored snapshot.
 type ClaimMode int32
 
 const (
 	// NO_CLAIM.
 	ClaimMode_CLAIM_MODE_UNSPECIFIED ClaimMode = 0
-	// The user's: the job never deletes them, and its first checkpoint needs none of them.
+	// The user owns the files. The job never deletes them, and its first checkpoint needs none of them.
 	ClaimMode_CLAIM_MODE_NO_CLAIM ClaimMode = 1
-	// The job's: they go when a newer checkpoint has subsumed them.
+	// The job owns the files, and deletes them once a newer checkpoint has subsumed them.
 	ClaimMode_CLAIM_MODE_CLAIM ClaimMode = 2
 )
 
@@ -931,9 +931,9 @@ type GenerationStatus int32
 
 const (
 	GenerationStatus_GENERATION_STATUS_UNSPECIFIED GenerationStatus = 0
-	// It waits for its processes, or for the cut of the generation that works.
+	// The generation waits for its processes, or for the active generation's final checkpoint.
 	GenerationStatus_GENERATION_STATUS_CANDIDATE GenerationStatus = 1
-	// It works, and has completed no checkpoint yet.
+	// The generation is active, and has not completed a checkpoint yet.
 	GenerationStatus_GENERATION_STATUS_ON_TRIAL GenerationStatus = 2
 	GenerationStatus_GENERATION_STATUS_CURRENT  GenerationStatus = 3
 	GenerationStatus_GENERATION_STATUS_REPLACED GenerationStatus = 4
@@ -996,11 +996,11 @@ const (
 	ExceptionClass_EXCEPTION_CLASS_UNSPECIFIED ExceptionClass = 0
 	// User code failed.
 	ExceptionClass_EXCEPTION_CLASS_USER ExceptionClass = 1
-	// The world outside failed.
+	// An external system failed.
 	ExceptionClass_EXCEPTION_CLASS_EXTERNAL ExceptionClass = 2
 	// Holdfast or the client failed.
 	ExceptionClass_EXCEPTION_CLASS_INTERNAL ExceptionClass = 3
-	// The process or its node is gone. That costs no restart of the strategy.
+	// The process or its node is gone. This does not count against the restart strategy.
 	ExceptionClass_EXCEPTION_CLASS_LOST ExceptionClass = 4
 )
 
@@ -1261,17 +1261,16 @@ func (CheckpointKind) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
-// BarrierThen says what a client does after the cut.
+// BarrierThen says what a client does after the barrier.
 type BarrierThen int32
 
 const (
 	// CONTINUE.
 	BarrierThen_BARRIER_THEN_UNSPECIFIED BarrierThen = 0
 	BarrierThen_BARRIER_THEN_CONTINUE    BarrierThen = 1
-	// Process nothing until the checkpoint is decided: the job ends with it, or goes
-	// on if it is aborted.
+	// Process nothing until the checkpoint is decided: the job ends with it, or continues if it is aborted.
 	BarrierThen_BARRIER_THEN_SUSPEND BarrierThen = 2
-	// As SUSPEND; before the cut everything that waits for time to pass is fired.
+	// Like SUSPEND, but all pending timers and windows fire before the barrier.
 	BarrierThen_BARRIER_THEN_DRAIN BarrierThen = 3
 )
 
@@ -1431,9 +1430,10 @@ type Operator struct {
 	// Unique in the job; state and positions belong to it.
 	Uid  string `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Subtasks, from 1. 0 is not allowed.
+	// The number of subtasks, at least 1.
 	Parallelism uint32 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	// Key groups of the operator's keyed state, at most 32768. 0: those of the restored state, else 720 on rocksdb, else 128.
+	// The number of key groups of the operator's keyed state, at most 32768. 0 means the number in the restored state, or
+	// else 720 on rocksdb and 128 on other backends.
 	MaxParallelism uint32             `protobuf:"varint,4,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
 	Inputs         []*OperatorInput   `protobuf:"bytes,5,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	States         []*StateDescriptor `protobuf:"bytes,6,rep,name=states,proto3" json:"states,omitempty"`
@@ -1443,17 +1443,20 @@ type Operator struct {
 	OperatorStates []*OperatorStateDescriptor `protobuf:"bytes,8,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
 	// Set for a sink that writes to the outside; nothing reads from it.
 	Sink *SinkSpec `protobuf:"bytes,9,opt,name=sink,proto3" json:"sink,omitempty"`
-	// Set for an operator whose function another program has, which attaches to the job. From cluster version 6 on.
+	// Set for an operator that is implemented by another program, which attaches to the job. From cluster version 6 on.
 	Elsewhere *Elsewhere `protobuf:"bytes,20,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`
-	// The cluster sets it where a job begins with records on their way to the operator: it is in no chain with its inputs then.
+	// Set by the cluster if the job starts with in-flight records for this operator. The operator is then not chained to
+	// its inputs.
 	StartsChain bool `protobuf:"varint,30,opt,name=starts_chain,json=startsChain,proto3" json:"starts_chain,omitempty"`
-	// The cluster finds the parallelism by the slots of the job; it begins with the one above. From cluster version 6 on.
+	// The cluster derives the parallelism from the job's slots, starting with the declared parallelism. From cluster
+	// version 6 on.
 	AutoParallelism bool `protobuf:"varint,31,opt,name=auto_parallelism,json=autoParallelism,proto3" json:"auto_parallelism,omitempty"`
-	// The program wants it to begin a chain, whatever comes before it. From cluster version 6 on.
+	// Set by the program to start a new chain at this operator. From cluster version 6 on.
 	NewChain bool `protobuf:"varint,40,opt,name=new_chain,json=newChain,proto3" json:"new_chain,omitempty"`
-	// Of a source of a job through which time goes. All sources of such a job have one. From cluster version 6 on.
+	// Set for every source of a job that uses event time. From cluster version 6 on.
 	Watermarks *WatermarkStrategy `protobuf:"bytes,50,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
-	// Of a window or a join: what its state means. Clusters before version 8 leave it out, together with the state $data-time.
+	// For a window or a join: what its state means. Clusters before version 8 leave it out, together with the state
+	// $data-time.
 	Definition    *OperatorDefinition `protobuf:"bytes,70,opt,name=definition,proto3" json:"definition,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1737,13 +1740,13 @@ func (x *OperatorDefinition) GetDataTimeLagMs() uint64 {
 	return 0
 }
 
-// WindowDefinition says which windows there are. Exactly one of size_ms, months, gap_ms and count is set.
+// WindowDefinition defines the windows. Exactly one of size_ms, months, gap_ms and count is set.
 type WindowDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Tumbling windows have slide_ms equal to size_ms.
 	SizeMs  uint64 `protobuf:"varint,1,opt,name=size_ms,json=sizeMs,proto3" json:"size_ms,omitempty"`
 	SlideMs uint64 `protobuf:"varint,2,opt,name=slide_ms,json=slideMs,proto3" json:"slide_ms,omitempty"`
-	// From 0 on, below slide_ms, or with months below 28 days.
+	// At least 0, and below slide_ms or, with months, below 28 days.
 	OffsetMs uint64 `protobuf:"varint,3,opt,name=offset_ms,json=offsetMs,proto3" json:"offset_ms,omitempty"`
 	// A name of the IANA database, or a fixed zone such as UTC+08:00; empty: UTC.
 	TimeZone string `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
@@ -1753,7 +1756,7 @@ type WindowDefinition struct {
 	Count          uint64 `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"`
 	CountSlide     uint64 `protobuf:"varint,7,opt,name=count_slide,json=countSlide,proto3" json:"count_slide,omitempty"`
 	ProcessingTime bool   `protobuf:"varint,8,opt,name=processing_time,json=processingTime,proto3" json:"processing_time,omitempty"`
-	// Tumbling windows of so many months of the calendar, counted from January: 1, 3 or 12.
+	// The length of tumbling calendar windows in months, counted from January: 1, 3 or 12.
 	Months        uint32 `protobuf:"varint,9,opt,name=months,proto3" json:"months,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1911,9 +1914,9 @@ func (x *AggregateDefinition) GetKind() string {
 type OperatorTotals struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// Of a source: the records that it has read.
+	// For a source, the records that it has read.
 	RecordsIn uint64 `protobuf:"varint,2,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
-	// On all its outputs. Of a sink: the records that it has written.
+	// The records emitted on all outputs. For a sink, the records that it has written.
 	RecordsOut uint64 `protobuf:"varint,3,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
 	// Records that came too late and were dropped.
 	Late uint64 `protobuf:"varint,4,opt,name=late,proto3" json:"late,omitempty"`
@@ -1924,7 +1927,7 @@ type OperatorTotals struct {
 	DeadLettered uint64 `protobuf:"varint,7,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
 	// Results that were emitted after the watermark had closed their window.
 	Revised uint64 `protobuf:"varint,8,opt,name=revised,proto3" json:"revised,omitempty"`
-	// At most one of each kind: the first.
+	// At most one notice of each kind, namely the first.
 	Notices []*Notice `protobuf:"bytes,9,rep,name=notices,proto3" json:"notices,omitempty"`
 	// Provisional results that were taken back, whether or not another result replaced them. From cluster version 11 on.
 	Withdrawn     uint64 `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`
@@ -2032,12 +2035,12 @@ func (x *OperatorTotals) GetWithdrawn() uint64 {
 	return 0
 }
 
-// Notice is something that a person should know about the results of an operator.
+// Notice is something that the user should know about the results of an operator.
 type Notice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Tells notices apart, such as late, failed or timestamps-ahead (docs/protocol.md, section 17). At most 32 characters.
+	// The kind of notice, such as late, failed or timestamps-ahead (docs/protocol.md, section 17). At most 32 characters.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// For people. At most 512 bytes are kept.
+	// The text for the user. At most 512 bytes are kept.
 	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2087,25 +2090,25 @@ func (x *Notice) GetText() string {
 	return ""
 }
 
-// WatermarkStrategy says how a source tells the time.
+// WatermarkStrategy defines how a source generates watermarks.
 type WatermarkStrategy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// By how much a record may be older than one before it and not be late.
+	// How much older than an earlier record a record may be without being late.
 	MaxOutOfOrdernessMs uint64 `protobuf:"varint,1,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3" json:"max_out_of_orderness_ms,omitempty"`
-	// A split of which everything has been read for so long holds back no time; 0 means 5 seconds.
+	// A split that has had no unread records for this long stops holding back the watermark. 0 means 5 seconds.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
-	// When that is so of all splits for so long, time continues at the pace of the clock; 0 means 10 seconds.
+	// When all splits have been idle for this long, the watermark advances with the clock. 0 means 10 seconds.
 	QuietMs uint64 `protobuf:"varint,3,opt,name=quiet_ms,json=quietMs,proto3" json:"quiet_ms,omitempty"`
 	// It never does.
 	NeverQuiet bool `protobuf:"varint,4,opt,name=never_quiet,json=neverQuiet,proto3" json:"never_quiet,omitempty"`
-	// Timestamps are made by the program, and not those of the records.
+	// The program assigns timestamps instead of using those of the records.
 	OwnTimestamps bool `protobuf:"varint,5,opt,name=own_timestamps,json=ownTimestamps,proto3" json:"own_timestamps,omitempty"`
-	// Sources of one group wait for each other, so that none is ahead of the slowest by more than the drift. Empty: none waits.
-	// From cluster version 7 on.
+	// Sources in the same group wait for each other, so that none is ahead of the slowest by more than the maximum drift.
+	// If empty, the source never waits. From cluster version 7 on.
 	AlignmentGroup string `protobuf:"bytes,6,opt,name=alignment_group,json=alignmentGroup,proto3" json:"alignment_group,omitempty"`
 	MaxDriftMs     uint64 `protobuf:"varint,7,opt,name=max_drift_ms,json=maxDriftMs,proto3" json:"max_drift_ms,omitempty"`
-	// The source reads what the sink of this uid writes, and nothing else. Its time is then that of the sink, and not one that is made of
-	// timestamps. Clusters before version 7 leave it out.
+	// The source reads only the output of the sink with this uid. It then takes its watermark from that sink instead of
+	// from timestamps. Clusters before version 7 leave it out.
 	FollowsSink   string `protobuf:"bytes,8,opt,name=follows_sink,json=followsSink,proto3" json:"follows_sink,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2197,11 +2200,11 @@ func (x *WatermarkStrategy) GetFollowsSink() string {
 	return ""
 }
 
-// Elsewhere says what an operator of another program takes and puts out, so that programs in different languages understand
-// each other.
+// Elsewhere declares the input and output types of an operator that runs in another program, so that programs in
+// different languages understand each other.
 type Elsewhere struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the records of all its inputs, and of those that it puts out, as in StateDescriptor.
+	// The types of the records on all inputs and on the output, written as in StateDescriptor.
 	InputType     string `protobuf:"bytes,1,opt,name=input_type,json=inputType,proto3" json:"input_type,omitempty"`
 	OutputType    string `protobuf:"bytes,2,opt,name=output_type,json=outputType,proto3" json:"output_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2257,8 +2260,8 @@ type OperatorInput struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid  string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Partitioning Partitioning           `protobuf:"varint,2,opt,name=partitioning,proto3,enum=holdfast.v1.Partitioning" json:"partitioning,omitempty"`
-	// Of an input by key: the type of the keys, as in StateDescriptor. Empty: nobody knows, and
-	// state is found again only if it stays the same.
+	// For a keyed input: the type of the keys, as in StateDescriptor. If empty, the type is unknown, and restored state
+	// is found only if the type stays the same.
 	KeyType string `protobuf:"bytes,3,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// The input is the table of a join. Clusters before version 8 leave it out.
 	Table         bool `protobuf:"varint,4,opt,name=table,proto3" json:"table,omitempty"`
@@ -2324,7 +2327,7 @@ func (x *OperatorInput) GetTable() bool {
 	return false
 }
 
-// KeyType is the type of the keys by which an operator has its keyed state.
+// KeyType is the key type of an operator's keyed state.
 type KeyType struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -2386,13 +2389,13 @@ type StateDescriptor struct {
 	Kind StateKind `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.v1.StateKind" json:"kind,omitempty"`
 	// bytes, string, int64, float64, bool, json, or proto:<full name>.
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
-	// Version of the type, by the program's own count.
+	// The version of the type, which the program raises when it changes the type.
 	TypeVersion uint32    `protobuf:"varint,4,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
 	Ttl         *StateTtl `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Of a map: the type of its keys; the type above is that of its values.
+	// For a map: the type of its keys. The field type is then the type of its values.
 	MapKeyType string `protobuf:"bytes,6,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
-	// Older versions of the type that the program converts when it reads them. Where there are
-	// any, each value has the version of its type before it (docs/protocol.md, 5.12).
+	// Older versions of the type that the program converts when it reads them. If there are any, each value is prefixed
+	// with the version of its type (docs/protocol.md, 5.12).
 	Migrates []*MigratedType `protobuf:"bytes,7,rep,name=migrates,proto3" json:"migrates,omitempty"`
 	// An earlier release of the client wrote this state, and the program converts it. The cluster leaves the state out of the job unless the
 	// job or the snapshot that it continues from has it.
@@ -2490,7 +2493,7 @@ func (x *StateDescriptor) GetOnlyIfRestored() bool {
 // MigratedType is an older version of the type of a state.
 type MigratedType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Below that of the state.
+	// It must be lower than the state's type_version.
 	TypeVersion uint32 `protobuf:"varint,1,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
 	// As in StateDescriptor.
 	Type          string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
@@ -2542,18 +2545,18 @@ func (x *MigratedType) GetType() string {
 	return ""
 }
 
-// OperatorStateDescriptor declares one named operator state: what a subtask has for
-// itself and not for a key. Flink's OperatorStateStore.
+// OperatorStateDescriptor declares one named operator state, which belongs to a subtask instead of a key. It
+// corresponds to Flink's OperatorStateStore.
 type OperatorStateDescriptor struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unique in the operator, among its keyed states too.
 	Name string            `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Mode OperatorStateMode `protobuf:"varint,2,opt,name=mode,proto3,enum=holdfast.v1.OperatorStateMode" json:"mode,omitempty"`
-	// As in StateDescriptor: of the elements of a list, or of the values of a map.
+	// The type of a list's elements or of a map's values, as in StateDescriptor.
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
-	// Version of the type, by the program's own count.
+	// The version of the type, which the program raises when it changes the type.
 	TypeVersion uint32 `protobuf:"varint,4,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
-	// Of BROADCAST: the type of the keys of the map.
+	// For BROADCAST: the type of the map's keys.
 	MapKeyType string `protobuf:"bytes,5,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
 	// As in StateDescriptor, for each element or value of the map.
 	Migrates      []*MigratedType `protobuf:"bytes,6,rep,name=migrates,proto3" json:"migrates,omitempty"`
@@ -2704,9 +2707,9 @@ type SourceSpec struct {
 	Topics []string `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
 	// For display and for telling two jobs apart. Never secrets.
 	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Instead of topics: all whose whole name matches, those too that come later.
+	// An alternative to topics: read every topic whose whole name matches, including topics created later.
 	TopicPattern string `protobuf:"bytes,4,opt,name=topic_pattern,json=topicPattern,proto3" json:"topic_pattern,omitempty"`
-	// How often splits that were added are looked for; 0: never.
+	// How often the source looks for new splits. 0 means never.
 	DiscoveryIntervalMs uint64 `protobuf:"varint,5,opt,name=discovery_interval_ms,json=discoveryIntervalMs,proto3" json:"discovery_interval_ms,omitempty"`
 	// Set for a connector of the nodes, from cluster version 11 on. The node that takes the submission writes it, and ignores what a
 	// client has sent.
@@ -2790,7 +2793,7 @@ func (x *SourceSpec) GetTraits() *SourceTraits {
 // SourceTraits say how a source behaves, so that the cluster need not know its connector.
 type SourceTraits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The source ends by itself. Its program exits when the job is suspended, instead of waiting for a person.
+	// The source ends by itself. Its program exits when the job is suspended, instead of waiting for the user.
 	Bounded bool `protobuf:"varint,1,opt,name=bounded,proto3" json:"bounded,omitempty"`
 	// The records have no timestamps, unless the program assigns some.
 	Untimed bool `protobuf:"varint,2,opt,name=untimed,proto3" json:"untimed,omitempty"`
@@ -2877,9 +2880,9 @@ type SinkSpec struct {
 	Topics    []string `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
 	// Unset: NONE.
 	DeliveryGuarantee DeliveryGuarantee `protobuf:"varint,3,opt,name=delivery_guarantee,json=deliveryGuarantee,proto3,enum=holdfast.v1.DeliveryGuarantee" json:"delivery_guarantee,omitempty"`
-	// For display, and for telling two jobs apart. No secrets. Of EXACTLY_ONCE: the
-	// properties of the producer on the host, by Kafka's names; a value ${env:NAME} or
-	// ${file:PATH} is read there (docs/exactly-once.md).
+	// For display, and for distinguishing jobs. They must not contain secrets. With EXACTLY_ONCE they configure the
+	// producer on the host, using Kafka's names; the host resolves values of the form ${env:NAME} or ${file:PATH}
+	// (docs/exactly-once.md).
 	Properties map[string]string `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The topics are for this job alone. With EXACTLY_ONCE, those that the job created are deleted with its state. From cluster
 	// version 6 on.
@@ -3072,19 +3075,19 @@ type CheckpointConfig struct {
 	TimeoutMs uint64 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	// Completed checkpoints that are kept; 0 means 1.
 	NumRetained uint32 `protobuf:"varint,4,opt,name=num_retained,json=numRetained,proto3" json:"num_retained,omitempty"`
-	// Least time from the end of a checkpoint to the begin of the next.
+	// The minimum time from the end of one checkpoint to the start of the next.
 	MinPauseMs uint64 `protobuf:"varint,5,opt,name=min_pause_ms,json=minPauseMs,proto3" json:"min_pause_ms,omitempty"`
-	// Checkpoints that may fail one after the other before the job restarts. Those
-	// that expired count; those that a failure of the job ended do not.
+	// How many consecutive checkpoints may fail before the job restarts. Expired checkpoints count; checkpoints aborted
+	// by a failure of the job do not.
 	TolerableFailedCheckpoints uint32 `protobuf:"varint,6,opt,name=tolerable_failed_checkpoints,json=tolerableFailedCheckpoints,proto3" json:"tolerable_failed_checkpoints,omitempty"`
-	// Where checkpoint files go, as file://, s3:// or hdfs:// with a path; below it
-	// each job has a directory of its own. Empty: nowhere.
+	// The directory for checkpoint files, as a file://, s3:// or hdfs:// URL. Each job has its own subdirectory. If
+	// empty, no files are written.
 	Directory string              `protobuf:"bytes,7,opt,name=directory,proto3" json:"directory,omitempty"`
 	Storage   CheckpointStorage   `protobuf:"varint,8,opt,name=storage,proto3,enum=holdfast.v1.CheckpointStorage" json:"storage,omitempty"`
 	Retention CheckpointRetention `protobuf:"varint,9,opt,name=retention,proto3,enum=holdfast.v1.CheckpointRetention" json:"retention,omitempty"`
-	// Write what changed where the backend can tell.
+	// Write only the changes, if the backend supports that.
 	Incremental bool `protobuf:"varint,10,opt,name=incremental,proto3" json:"incremental,omitempty"`
-	// Where savepoints go that name no directory. Empty: they must name one.
+	// The default directory for savepoints. If empty, each savepoint must name a directory.
 	SavepointDirectory string `protobuf:"bytes,11,opt,name=savepoint_directory,json=savepointDirectory,proto3" json:"savepoint_directory,omitempty"`
 	// State of a subtask up to this size goes into the acknowledgement and not into a
 	// file, in bytes; 0 means 20 KiB.
@@ -3207,8 +3210,8 @@ func (x *CheckpointConfig) GetInlineThreshold() uint64 {
 	return 0
 }
 
-// RestartStrategy: Flink's restart-strategy.*. None set: fixed-delay without
-// bound where checkpoints are disabled, else exponential-delay.
+// RestartStrategy corresponds to Flink's restart-strategy.*. The default is exponential-delay, or unlimited fixed-delay
+// if checkpoints are disabled.
 type RestartStrategy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Strategy:
@@ -3481,12 +3484,11 @@ type ExponentialDelay struct {
 	InitialBackoffMs  uint64                 `protobuf:"varint,1,opt,name=initial_backoff_ms,json=initialBackoffMs,proto3" json:"initial_backoff_ms,omitempty"`
 	MaxBackoffMs      uint64                 `protobuf:"varint,2,opt,name=max_backoff_ms,json=maxBackoffMs,proto3" json:"max_backoff_ms,omitempty"`
 	BackoffMultiplier float64                `protobuf:"fixed64,3,opt,name=backoff_multiplier,json=backoffMultiplier,proto3" json:"backoff_multiplier,omitempty"`
-	// Running this long without a failure sets the backoff back.
+	// Running this long without a failure resets the backoff.
 	ResetBackoffThresholdMs uint64 `protobuf:"varint,4,opt,name=reset_backoff_threshold_ms,json=resetBackoffThresholdMs,proto3" json:"reset_backoff_threshold_ms,omitempty"`
 	// The backoff varies by this share in both directions.
 	JitterFactor float64 `protobuf:"fixed64,5,opt,name=jitter_factor,json=jitterFactor,proto3" json:"jitter_factor,omitempty"`
-	// Restarts before the job fails, counted since the backoff was set back last; 0
-	// means no bound.
+	// How many restarts are allowed since the last reset of the backoff before the job fails. 0 means no limit.
 	AttemptsBeforeResetBackoff uint32 `protobuf:"varint,6,opt,name=attempts_before_reset_backoff,json=attemptsBeforeResetBackoff,proto3" json:"attempts_before_reset_backoff,omitempty"`
 	unknownFields              protoimpl.UnknownFields
 	sizeCache                  protoimpl.SizeCache
@@ -3570,9 +3572,10 @@ type StateBackend struct {
 	// memory (old name jobmanager), filesystem (or hashmap), rocksdb, or the name of a
 	// factory that the nodes have. Empty: rocksdb if checkpoints go to a directory and memory_max_size is 0, else memory.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Of memory: bytes of keys and values of one named state of a subtask. 0 means 5 MiB in a submission that names memory, else no limit.
+	// For the memory backend: the maximum bytes of keys and values in one named state of a subtask. 0 means 5 MiB in a
+	// submission that names the memory backend, and otherwise no limit.
 	MemoryMaxSize uint64 `protobuf:"varint,2,opt,name=memory_max_size,json=memoryMaxSize,proto3" json:"memory_max_size,omitempty"`
-	// What a factory of a user's own is told.
+	// Options for a custom backend's factory.
 	Options       map[string]string `protobuf:"bytes,3,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3632,26 +3635,26 @@ func (x *StateBackend) GetOptions() map[string]string {
 type SubmitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Spec  *JobSpec               `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"`
-	// Names one act of submitting; `holdfast run` makes a new one. Empty: join a
-	// running job or take a name that was never used.
+	// Identifies one submission; `holdfast run` generates a new id each time. If empty, the program can only join a
+	// running job or use a name that was never used.
 	SubmissionId string `protobuf:"bytes,2,opt,name=submission_id,json=submissionId,proto3" json:"submission_id,omitempty"`
-	// What the job begins from, if this makes the job; of no meaning for one that joins.
+	// The snapshot that a new job starts from. It is ignored if the submission joins an existing job.
 	Restore *RestoreFrom `protobuf:"bytes,3,opt,name=restore,proto3" json:"restore,omitempty"`
-	// This client writes to Kafka by the partitioner that SubmitResponse.spec has of a sink.
-	// One that does not say so writes by consistent_random where its properties name none.
+	// Set if the client writes to Kafka with the partitioner that SubmitResponse.spec names for a sink. Other clients use
+	// consistent_random unless their properties name a partitioner.
 	TakesPartitioner bool `protobuf:"varint,4,opt,name=takes_partitioner,json=takesPartitioner,proto3" json:"takes_partitioner,omitempty"`
-	// Which release of its program this is: any text of at most 128 characters that changes with the code. For a job that
-	// is alive, another release or another specification is a new version, which takes over. Empty: unknown, as from older
-	// clients; then the specification alone tells.
+	// The release of the program: any text of at most 128 characters that changes with the code. If the job is alive, a
+	// different release or specification is a new version, which takes over. Older clients send none; only the
+	// specification is compared then.
 	Release string `protobuf:"bytes,5,opt,name=release,proto3" json:"release,omitempty"`
-	// Replace this generation of the job or none: JOB_LOCKED if it is another one. 0: whichever is there.
+	// Replace only this generation of the job; if another one is active, fail with JOB_LOCKED. 0 replaces any generation.
 	ReplacesGeneration uint32 `protobuf:"varint,6,opt,name=replaces_generation,json=replacesGeneration,proto3" json:"replaces_generation,omitempty"`
-	// Begin without the state and the positions that are there of the name.
+	// Start without the existing state and positions of the job's name.
 	Fresh bool `protobuf:"varint,7,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	// States, as UID/NAME, that a new version may leave behind; those of an operator as UID/*.
 	DroppedStates []string `protobuf:"bytes,8,rep,name=dropped_states,json=droppedStates,proto3" json:"dropped_states,omitempty"`
-	// SUPERSEDED was the answer before, or the end of a stream: this is no new start. If the job has ended meanwhile the
-	// client joins its end, and no other one is made.
+	// Set if the previous answer, or the end of a stream, was SUPERSEDED, so this is not a new start. If the job has
+	// ended meanwhile, the client learns of its end, and no new job is created.
 	StandsBy bool `protobuf:"varint,9,opt,name=stands_by,json=standsBy,proto3" json:"stands_by,omitempty"`
 	// Uids of the operators whose parallelism the program sets by itself: Rescale of the whole job leaves them as they are.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
@@ -3775,14 +3778,14 @@ type RestoreFrom struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its directory.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// Go on although it has state of operators or states that the job does not have.
+	// Restore even if the snapshot has operators or states that the job lacks.
 	AllowNonRestoredState bool      `protobuf:"varint,2,opt,name=allow_non_restored_state,json=allowNonRestoredState,proto3" json:"allow_non_restored_state,omitempty"`
 	ClaimMode             ClaimMode `protobuf:"varint,3,opt,name=claim_mode,json=claimMode,proto3,enum=holdfast.v1.ClaimMode" json:"claim_mode,omitempty"`
-	// What becomes of output in it that is not published yet, and of the job that made it.
+	// What happens to the snapshot's unpublished output, and to the job that wrote it.
 	OutputMode OutputMode `protobuf:"varint,4,opt,name=output_mode,json=outputMode,proto3,enum=holdfast.v1.OutputMode" json:"output_mode,omitempty"`
-	// In place of path: a job of this cluster, by its id or name, whose state is still there.
+	// An alternative to path: the id or name of a job in this cluster whose state is still kept.
 	Job string `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
-	// Of that job: which of its completed checkpoints that are still there. 0: the newest.
+	// Which retained checkpoint of that job to restore. 0 means the newest.
 	CheckpointId  uint64 `protobuf:"varint,6,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3864,20 +3867,19 @@ type SubmitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 32 hexadecimal digits.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The job was there before.
+	// Set if the job already existed.
 	Joined bool `protobuf:"varint,2,opt,name=joined,proto3" json:"joined,omitempty"`
-	// As the cluster has it, with what the submission left open filled in.
+	// The specification as the cluster stores it, with defaults filled in.
 	Spec *JobSpec `protobuf:"bytes,3,opt,name=spec,proto3" json:"spec,omitempty"`
-	// What is accepted and has no effect, or not the one that its name promises: for the
-	// program's log.
+	// Warnings for the program's log about accepted settings that have no effect, or an unexpected one.
 	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// The generation of the job that job_id is, from 1.
+	// The generation number of job_id, from 1.
 	Generation uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
-	// The generation that works until this one can begin; 0: none.
+	// The generation that stays active until this one can start, or 0.
 	ReplacesGeneration uint32 `protobuf:"varint,6,opt,name=replaces_generation,json=replacesGeneration,proto3" json:"replaces_generation,omitempty"`
-	// Streams that the job needs of the program, one for each subtask. 0: as in older nodes, nobody says.
+	// How many streams the job needs from the program, one for each subtask. Older nodes send 0.
 	Streams uint32 `protobuf:"varint,7,opt,name=streams,proto3" json:"streams,omitempty"`
-	// With which state and positions a new job begins, for the program's log.
+	// Notes for the program's log about the state and positions that a new job starts with.
 	Notes         []string `protobuf:"bytes,20,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4023,14 +4025,14 @@ func (x *AttachRequest) GetOperators() []*AttachedOperator {
 	return nil
 }
 
-// AttachedOperator is what a program has for an operator with Operator.elsewhere.
+// AttachedOperator describes a program's implementation of an operator with Operator.elsewhere.
 type AttachedOperator struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Uid   string                 `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Types *Elsewhere             `protobuf:"bytes,2,opt,name=types,proto3" json:"types,omitempty"`
-	// That its function has. The operator may have more.
+	// The states that the function declares. The operator may have more.
 	States []*StateDescriptor `protobuf:"bytes,3,rep,name=states,proto3" json:"states,omitempty"`
-	// Of the keys, if the function knows it.
+	// The type of the keys, if the function knows it.
 	KeyType       string `protobuf:"bytes,4,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4096,10 +4098,10 @@ func (x *AttachedOperator) GetKeyType() string {
 
 type AttachResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The generation that works, and after it one that waits for its streams; none: the job is not there, or does not have
-	// all of the operators.
+	// The active generation, followed by a candidate that waits for streams. Empty if the job does not exist or lacks one
+	// of the operators.
 	Jobs []*AttachedJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// What the program waits for where there is none, for its log.
+	// If jobs is empty, what the program is waiting for, for its log.
 	WaitsFor      string `protobuf:"bytes,2,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4154,9 +4156,9 @@ type AttachedJob struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	JobId      string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Generation uint32                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	// Subtasks of the operators together.
+	// The total number of subtasks of the operators.
 	Streams uint32 `protobuf:"varint,3,opt,name=streams,proto3" json:"streams,omitempty"`
-	// As the job has them, in the order of the request.
+	// The operators as the job declares them, in the order of the request.
 	Operators []*Operator `protobuf:"bytes,4,rep,name=operators,proto3" json:"operators,omitempty"`
 	// JobSpec.record_error_action.
 	RecordErrorAction RecordErrorAction `protobuf:"varint,5,opt,name=record_error_action,json=recordErrorAction,proto3,enum=holdfast.v1.RecordErrorAction" json:"record_error_action,omitempty"`
@@ -4315,7 +4317,7 @@ type JobSummary struct {
 	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Status    JobStatus              `protobuf:"varint,3,opt,name=status,proto3,enum=holdfast.v1.JobStatus" json:"status,omitempty"`
 	CreatedMs int64                  `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	// 0 while the job goes on.
+	// 0 until the job ends.
 	EndedMs                   int64  `protobuf:"varint,5,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
 	Subtasks                  uint32 `protobuf:"varint,6,opt,name=subtasks,proto3" json:"subtasks,omitempty"`
 	SubtasksRunning           uint32 `protobuf:"varint,7,opt,name=subtasks_running,json=subtasksRunning,proto3" json:"subtasks_running,omitempty"`
@@ -4323,7 +4325,7 @@ type JobSummary struct {
 	Restarts                  uint64 `protobuf:"varint,9,opt,name=restarts,proto3" json:"restarts,omitempty"`
 	// The submission that made the job.
 	SubmissionId string `protobuf:"bytes,10,opt,name=submission_id,json=submissionId,proto3" json:"submission_id,omitempty"`
-	// Why no periodic checkpoint begins although they are enabled; empty: they do.
+	// Why periodic checkpoints are being held back, or empty if they are not.
 	CheckpointsHeld string `protobuf:"bytes,11,opt,name=checkpoints_held,json=checkpointsHeld,proto3" json:"checkpoints_held,omitempty"`
 	// From 1; each new version of a program is a generation of its job.
 	Generation uint32 `protobuf:"varint,12,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -4891,22 +4893,23 @@ type JobDescription struct {
 	CheckpointCounts *CheckpointCounts  `protobuf:"bytes,6,opt,name=checkpoint_counts,json=checkpointCounts,proto3" json:"checkpoint_counts,omitempty"`
 	// Slots that connected operator processes offer beyond those in use.
 	StandbySlots uint32 `protobuf:"varint,7,opt,name=standby_slots,json=standbySlots,proto3" json:"standby_slots,omitempty"`
-	// Those of the guarantee EXACTLY_ONCE, also those that a restore took over and that
-	// are not finished.
+	// The EXACTLY_ONCE sinks, including unfinished sinks that a restore took over.
 	Sinks []*SinkDescription `protobuf:"bytes,8,rep,name=sinks,proto3" json:"sinks,omitempty"`
-	// Of the job, oldest first, bounded. Those that wait to take over are the last.
+	// The job's recent generations, oldest first. Candidates come last.
 	Generations []*Generation `protobuf:"bytes,9,rep,name=generations,proto3" json:"generations,omitempty"`
 	// Only submissions that name the generation which they replace are taken.
 	Locked bool `protobuf:"varint,10,opt,name=locked,proto3" json:"locked,omitempty"`
-	// What the job waits for that its programs have to bring: streams, or the code of an operator. Empty: nothing.
+	// What the job needs from its programs before it can run: streams, or the code of an operator. Empty if it waits for
+	// nothing.
 	WaitsFor string `protobuf:"bytes,11,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
-	// Where Rescale gave an operator another parallelism than its program does.
+	// The operators whose parallelism Rescale has changed from the declared value.
 	ParallelismOverrides []*ParallelismOverride `protobuf:"bytes,30,rep,name=parallelism_overrides,json=parallelismOverrides,proto3" json:"parallelism_overrides,omitempty"`
 	// In the order of the specification, followed by operators of earlier generations that dropped records.
 	Totals []*OperatorTotals `protobuf:"bytes,31,rep,name=totals,proto3" json:"totals,omitempty"`
 	// The types that the keys of operators had at the newest checkpoint, also where the program declares none.
 	KeyTypes []*KeyType `protobuf:"bytes,90,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// The user who submitted the first generation, and whose quota the job counts against. Empty: nobody had signed in.
+	// The user who submitted the first generation, and whose quota the job counts against. Empty for an anonymous
+	// submission.
 	Owner string `protobuf:"bytes,40,opt,name=owner,proto3" json:"owner,omitempty"`
 	// What the job, its owner and the cluster use of their quotas, and the nodes whose memory is nearly full mostly because of this job.
 	Usage []*Usage `protobuf:"bytes,41,rep,name=usage,proto3" json:"usage,omitempty"`
@@ -5083,7 +5086,7 @@ type Reading struct {
 	Starts []*ReadingStart `protobuf:"bytes,2,rep,name=starts,proto3" json:"starts,omitempty"`
 	// The generation that began it; 0 for a seek.
 	Generation uint32 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	// Of a seek: the first checkpoint that has its positions.
+	// For a seek: the first checkpoint that has the new positions.
 	CheckpointId  uint64 `protobuf:"varint,4,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5206,9 +5209,9 @@ type ParallelismOverride struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Parallelism uint32                 `protobuf:"varint,2,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	// What the program declares. One that declares something else ends the override.
+	// The parallelism that the program declares. The override ends when the program declares another value.
 	Declared uint32 `protobuf:"varint,3,opt,name=declared,proto3" json:"declared,omitempty"`
-	// The cluster has found it: see Operator.auto_parallelism.
+	// Set if the cluster chose the parallelism: see Operator.auto_parallelism.
 	Auto          bool `protobuf:"varint,4,opt,name=auto,proto3" json:"auto,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5279,16 +5282,16 @@ type Generation struct {
 	JobId   string                 `protobuf:"bytes,2,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Release string                 `protobuf:"bytes,3,opt,name=release,proto3" json:"release,omitempty"`
 	Status  GenerationStatus       `protobuf:"varint,4,opt,name=status,proto3,enum=holdfast.v1.GenerationStatus" json:"status,omitempty"`
-	// When it was submitted, when it took over, and when another one did; 0: not yet.
+	// When the generation was submitted, when it took over, and when it was replaced. 0 means not yet.
 	SubmittedMs int64 `protobuf:"varint,5,opt,name=submitted_ms,json=submittedMs,proto3" json:"submitted_ms,omitempty"`
 	BeganMs     int64 `protobuf:"varint,6,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
 	EndedMs     int64 `protobuf:"varint,7,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
-	// What it has of the generation before it.
+	// The earlier generation whose state it restored.
 	RestoredGeneration uint32 `protobuf:"varint,8,opt,name=restored_generation,json=restoredGeneration,proto3" json:"restored_generation,omitempty"`
 	RestoredCheckpoint uint64 `protobuf:"varint,9,opt,name=restored_checkpoint,json=restoredCheckpoint,proto3" json:"restored_checkpoint,omitempty"`
-	// How the specification differs from that generation's, for a person.
+	// A description, for the user, of how the specification differs from that generation's.
 	Difference string `protobuf:"bytes,10,opt,name=difference,proto3" json:"difference,omitempty"`
-	// From the last record that the generation before it processed to the first of this one; 0: unknown.
+	// The time between the previous generation's last record and this generation's first, or 0 if unknown.
 	WithoutOutputMs uint64 `protobuf:"varint,11,opt,name=without_output_ms,json=withoutOutputMs,proto3" json:"without_output_ms,omitempty"`
 	// Why it did not take over, or was replaced again.
 	Reason        *Error `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -5410,29 +5413,29 @@ func (x *Generation) GetReason() *Error {
 	return nil
 }
 
-// SinkDescription is what was published of one subtask of a sink.
+// SinkDescription describes the publishing progress of one subtask of a sink.
 type SinkDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The transactional.id, and the group of the marker: job id/operator uid/index.
 	Id           string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	OperatorUid  string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	SubtaskIndex uint32 `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
-	// The beginning is marked in Kafka.
+	// The sink's initial marker is written.
 	Opened bool `protobuf:"varint,4,opt,name=opened,proto3" json:"opened,omitempty"`
-	// Newest checkpoint whose output is published; 0: none.
+	// The newest checkpoint whose output is published, or 0.
 	Published uint64 `protobuf:"varint,5,opt,name=published,proto3" json:"published,omitempty"`
-	// Completed checkpoints whose output is not.
+	// The number of completed checkpoints whose output is not published yet.
 	Units   uint32 `protobuf:"varint,6,opt,name=units,proto3" json:"units,omitempty"`
 	Bytes   uint64 `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Records uint64 `protobuf:"varint,8,opt,name=records,proto3" json:"records,omitempty"`
 	// The node that publishes.
 	NodeId string `protobuf:"bytes,9,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// It stands still until a person decides, or until this is mended.
+	// Why publishing is stalled until the cause is fixed or the user decides.
 	Problem *Error `protobuf:"bytes,10,opt,name=problem,proto3" json:"problem,omitempty"`
-	// It belongs to the job that this one was restored from, and is finished up to here.
+	// For a sink taken over from the job that this one was restored from: the checkpoint at which the sink ends.
 	Border   uint64 `protobuf:"varint,11,opt,name=border,proto3" json:"border,omitempty"`
 	NodeName string `protobuf:"bytes,12,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
-	// Newest checkpoint whose output is not published; 0: none.
+	// The newest checkpoint whose output is not published, or 0.
 	Newest uint64 `protobuf:"varint,13,opt,name=newest,proto3" json:"newest,omitempty"`
 	// Where its output goes, which RedirectSink may have changed.
 	Topics           []string `protobuf:"bytes,14,rep,name=topics,proto3" json:"topics,omitempty"`
@@ -5639,12 +5642,12 @@ type SubtaskDescription struct {
 	KeyGroupStart uint32       `protobuf:"varint,12,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
 	// Exclusive.
 	KeyGroupEnd uint32 `protobuf:"varint,13,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
-	// Hello.process_id of the process that has it.
+	// The Hello.process_id of the process that runs the subtask.
 	ProcessId string `protobuf:"bytes,14,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
 	NodeName  string `protobuf:"bytes,15,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// How many splits it has.
 	Splits uint32 `protobuf:"varint,16,opt,name=splits,proto3" json:"splits,omitempty"`
-	// Absent while the leader knows nothing of it.
+	// Absent until the leader has received a report.
 	Flow *SubtaskFlow `protobuf:"bytes,17,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Set while the subtask restores its state or uploads it for a checkpoint, once that has taken a second.
 	Transfer      *StateTransfer `protobuf:"bytes,25,opt,name=transfer,proto3" json:"transfer,omitempty"`
@@ -5889,33 +5892,34 @@ func (x *StateTransfer) GetElapsedMs() uint64 {
 	return 0
 }
 
-// SubtaskFlow is what went through a subtask in a second, in the last seconds, and what its time went into. Its operator is the
-// first one of a chain, which is meant as a whole.
+// SubtaskFlow holds a subtask's recent throughput per second, and how it spent its time. The figures cover the
+// subtask's whole chain.
 type SubtaskFlow struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	RecordsInPerSecond float64                `protobuf:"fixed64,1,opt,name=records_in_per_second,json=recordsInPerSecond,proto3" json:"records_in_per_second,omitempty"`
-	// Keys and values from other subtasks. Absent of a source.
+	// The bytes of keys and values received from other subtasks. Absent for a source.
 	BytesInPerSecond *float64 `protobuf:"fixed64,2,opt,name=bytes_in_per_second,json=bytesInPerSecond,proto3,oneof" json:"bytes_in_per_second,omitempty"`
-	// To other subtasks. Absent where none follow.
+	// The records sent to other subtasks. Absent if there is no downstream subtask.
 	RecordsOutPerSecond *float64 `protobuf:"fixed64,3,opt,name=records_out_per_second,json=recordsOutPerSecond,proto3,oneof" json:"records_out_per_second,omitempty"`
 	BytesOutPerSecond   *float64 `protobuf:"fixed64,4,opt,name=bytes_out_per_second,json=bytesOutPerSecond,proto3,oneof" json:"bytes_out_per_second,omitempty"`
 	// The three add up to 1000. Absent where the client does not measure them.
 	BusyMsPerSecond          *uint32 `protobuf:"varint,5,opt,name=busy_ms_per_second,json=busyMsPerSecond,proto3,oneof" json:"busy_ms_per_second,omitempty"`
 	IdleMsPerSecond          *uint32 `protobuf:"varint,6,opt,name=idle_ms_per_second,json=idleMsPerSecond,proto3,oneof" json:"idle_ms_per_second,omitempty"`
 	BackpressuredMsPerSecond *uint32 `protobuf:"varint,7,opt,name=backpressured_ms_per_second,json=backpressuredMsPerSecond,proto3,oneof" json:"backpressured_ms_per_second,omitempty"`
-	// How full its queue is of records from other subtasks. Absent of a source.
+	// How full the subtask's input queue is. Absent for a source.
 	QueuePercent *uint32 `protobuf:"varint,8,opt,name=queue_percent,json=queuePercent,proto3,oneof" json:"queue_percent,omitempty"`
 	// The keys that came most often from other subtasks, those with the largest share first.
 	HotKeys []*HotKey `protobuf:"bytes,30,rep,name=hot_keys,json=hotKeys,proto3" json:"hot_keys,omitempty"`
-	// How far time has come, ms since 1970. Absent: not yet anywhere, or the job has no time.
+	// The watermark, in ms since 1970. Absent if there is none yet, or the job does not use event time.
 	WatermarkMs *int64 `protobuf:"zigzag64,40,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
-	// What holds time back: a split as topic-partition, or another subtask as uid (index).
+	// What holds the watermark back: a split as topic-partition, or another subtask as uid (index).
 	HeldBackBy string `protobuf:"bytes,41,opt,name=held_back_by,json=heldBackBy,proto3" json:"held_back_by,omitempty"`
 	// Records that came too late for their windows since the attempt began.
 	LateRecords uint64 `protobuf:"varint,42,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
-	// How far the records alone have moved time (docs/time.md). Absent: as watermark_ms.
+	// The data time, which only records advance (docs/time.md). If absent, it equals watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// Of the operators of the chain, since the attempt began. Empty in what JobService answers: see JobDescription.totals.
+	// The totals of the chain's operators since the attempt began. Empty in the answers of JobService: see
+	// JobDescription.totals.
 	Totals []*OperatorTotals `protobuf:"bytes,44,rep,name=totals,proto3" json:"totals,omitempty"`
 	// The functions of the chain. Empty if the client does not measure them.
 	Functions     []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
@@ -6061,9 +6065,9 @@ func (x *SubtaskFlow) GetFunctions() []*FunctionTime {
 // HotKey is a key that many records of a subtask have.
 type HotKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Encoded, as in state; the first 100 bytes of it.
+	// The first 100 bytes of the key, encoded as in state.
 	Key []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// Its share of the records that came by key, about.
+	// The key's approximate share of the keyed input records.
 	Percent       uint32 `protobuf:"varint,2,opt,name=percent,proto3" json:"percent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6203,7 +6207,7 @@ type ExceptionRecord struct {
 	ExceptionClass ExceptionClass `protobuf:"varint,7,opt,name=exception_class,json=exceptionClass,proto3,enum=holdfast.v1.ExceptionClass" json:"exception_class,omitempty"`
 	// Name of the node at that time.
 	NodeName string `protobuf:"bytes,8,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
-	// Hello.process_id of the process that had the attempt.
+	// The Hello.process_id of the process that ran the attempt.
 	ProcessId     string `protobuf:"bytes,9,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6380,7 +6384,7 @@ func (x *CheckpointCounts) GetRestored() uint64 {
 	return 0
 }
 
-// Position is where reading goes on: the next offset, never the last one read.
+// Position is where reading continues: the next offset, never the last one read.
 type Position struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Topic      string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -6388,11 +6392,11 @@ type Position struct {
 	NextOffset int64                  `protobuf:"varint,3,opt,name=next_offset,json=nextOffset,proto3" json:"next_offset,omitempty"`
 	// Kafka's leader epoch of the last record read, -1 if unknown.
 	LeaderEpoch int32 `protobuf:"varint,4,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
-	// Where the split ended, as the reader knew it then; absent if it did not. For display.
+	// The end of the split as the reader knew it at the time, or absent if unknown. For display.
 	HighWatermark *int64 `protobuf:"varint,5,opt,name=high_watermark,json=highWatermark,proto3,oneof" json:"high_watermark,omitempty"`
-	// Kafka's id of the topic, 16 bytes, and of the cluster: an offset says nothing about a topic that was deleted and
-	// created again, or about another cluster. Empty if unknown, as from brokers without ids and from older clients. Sent
-	// up, they are needed in the first position of a topic only.
+	// Kafka's ids of the topic (16 bytes) and of the cluster. An offset is meaningless in a recreated topic or in another
+	// cluster. The ids are empty if unknown, as with brokers without ids and older clients. A client need send them only
+	// in the first position of each topic.
 	TopicId   []byte `protobuf:"bytes,6,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
 	ClusterId string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// Of a job with event time: the highest timestamp of the records before next_offset that were processed. The host adds it. From cluster
@@ -6491,8 +6495,8 @@ func (x *Position) GetMaxTimestampMs() int64 {
 type CancelRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// Names one act of calling, for this call and job: sent again, it gets the
-	// same answer. At most 64 characters; empty: the node makes one.
+	// An id of at most 64 characters that makes this call idempotent: repeating the call for the same job gives the same
+	// answer. If empty, the node generates one.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Delete the state at once.
 	Purge         bool `protobuf:"varint,3,opt,name=purge,proto3" json:"purge,omitempty"`
@@ -6554,7 +6558,7 @@ func (x *CancelRequest) GetPurge() bool {
 type CancelResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Status JobStatus              `protobuf:"varint,1,opt,name=status,proto3,enum=holdfast.v1.JobStatus" json:"status,omitempty"`
-	// Until when the newest state can still be had; 0: it is deleted.
+	// Until when the job's newest state is kept, or 0 if it is deleted.
 	StateKeptUntilMs int64 `protobuf:"varint,2,opt,name=state_kept_until_ms,json=stateKeptUntilMs,proto3" json:"state_kept_until_ms,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -6609,8 +6613,8 @@ type ResumeRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// As in CancelRequest.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Go on although the source no longer has the records between the
-	// checkpoint and its first offset; they are lost.
+	// Resume even though the source has lost the records between the checkpoint and its first offset. Those records are
+	// skipped.
 	AcceptGap     bool `protobuf:"varint,3,opt,name=accept_gap,json=acceptGap,proto3" json:"accept_gap,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6882,7 +6886,8 @@ type TriggerSavepointResponse struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	OperationId  string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Where no process of the job runs the savepoint is made of its newest completed checkpoint: how old that is, at least 1.
+	// If no process of the job is running, the savepoint is made from its newest completed checkpoint. This is then the
+	// age of that checkpoint, at least 1.
 	CheckpointAgeMs int64 `protobuf:"varint,3,opt,name=checkpoint_age_ms,json=checkpointAgeMs,proto3" json:"checkpoint_age_ms,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -6946,7 +6951,7 @@ type StopRequest struct {
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Empty: the job's savepoint directory.
 	Directory string `protobuf:"bytes,3,opt,name=directory,proto3" json:"directory,omitempty"`
-	// Fire what waits for time to pass first; the savepoint is then not for going on.
+	// Fire all pending timers and windows first. The savepoint is then not suitable for resuming the job.
 	Drain bool `protobuf:"varint,4,opt,name=drain,proto3" json:"drain,omitempty"`
 	// End as CANCELED and not as FINISHED: Flink's cancel with savepoint.
 	Cancel        bool `protobuf:"varint,5,opt,name=cancel,proto3" json:"cancel,omitempty"`
@@ -7218,7 +7223,7 @@ type GetOperationResponse struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	Status      OperationStatus        `protobuf:"varint,2,opt,name=status,proto3,enum=holdfast.v1.OperationStatus" json:"status,omitempty"`
 	Checkpoint  *Checkpoint            `protobuf:"bytes,3,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
-	// Why it failed although the checkpoint stands: its export did.
+	// Why the export failed, although the checkpoint completed.
 	Error         *Error `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7491,7 +7496,7 @@ func (x *DescribeCheckpointResponse) GetMissing() []*SubtaskName {
 	return nil
 }
 
-// SubtaskName names a subtask for a person.
+// SubtaskName identifies a subtask for display.
 type SubtaskName struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid   string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -7544,8 +7549,7 @@ func (x *SubtaskName) GetSubtaskIndex() uint32 {
 	return 0
 }
 
-// CheckpointSummary is over all completed checkpoints of a job, those too that
-// are no longer remembered.
+// CheckpointSummary covers all completed checkpoints of a job, including those that have left the history.
 type CheckpointSummary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	EndToEndMs    *StatsSummary          `protobuf:"bytes,1,opt,name=end_to_end_ms,json=endToEndMs,proto3" json:"end_to_end_ms,omitempty"`
@@ -7606,7 +7610,7 @@ func (x *CheckpointSummary) GetFlushedBytes() *StatsSummary {
 	return nil
 }
 
-// StatsSummary is a row of numbers in short; the average is sum / count.
+// StatsSummary summarizes a series of numbers. The average is sum / count.
 type StatsSummary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
@@ -7686,19 +7690,19 @@ type Checkpoint struct {
 	Acks        []*SubtaskAck          `protobuf:"bytes,6,rep,name=acks,proto3" json:"acks,omitempty"`
 	// Why it was aborted.
 	Reason *Error `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Its state is still there: the job can be restored from it.
+	// The checkpoint's state is still kept, so the job can be restored from it.
 	Retained bool `protobuf:"varint,8,opt,name=retained,proto3" json:"retained,omitempty"`
-	// Subtasks whose acks it needs.
+	// The number of subtasks that must acknowledge the checkpoint.
 	Subtasks uint32         `protobuf:"varint,9,opt,name=subtasks,proto3" json:"subtasks,omitempty"`
 	Kind     CheckpointKind `protobuf:"varint,10,opt,name=kind,proto3,enum=holdfast.v1.CheckpointKind" json:"kind,omitempty"`
 	Then     BarrierThen    `protobuf:"varint,11,opt,name=then,proto3,enum=holdfast.v1.BarrierThen" json:"then,omitempty"`
-	// Directory with its _metadata, once that is written: what `run --from-savepoint`
-	// takes. Empty without a checkpoint directory.
+	// The directory of the checkpoint's _metadata, once that is written. `run --from-savepoint` accepts it. Empty if the
+	// job has no checkpoint directory.
 	ExternalPath string `protobuf:"bytes,12,opt,name=external_path,json=externalPath,proto3" json:"external_path,omitempty"`
-	// Of a savepoint: the directory that was asked for, and what came of the export.
+	// For a savepoint: the requested directory, and the result of the export.
 	SavepointDirectory string `protobuf:"bytes,13,opt,name=savepoint_directory,json=savepointDirectory,proto3" json:"savepoint_directory,omitempty"`
 	SavepointPath      string `protobuf:"bytes,14,opt,name=savepoint_path,json=savepointPath,proto3" json:"savepoint_path,omitempty"`
-	// Why the export failed. The checkpoint stands all the same.
+	// Why the export failed. The checkpoint itself is still valid.
 	ExportError *Error `protobuf:"bytes,15,opt,name=export_error,json=exportError,proto3" json:"export_error,omitempty"`
 	// Savepoints that were made of the same checkpoint before.
 	EarlierSavepointPaths []string `protobuf:"bytes,16,rep,name=earlier_savepoint_paths,json=earlierSavepointPaths,proto3" json:"earlier_savepoint_paths,omitempty"`
@@ -7858,14 +7862,14 @@ type StateHandle struct {
 	// SHA-256 of the content.
 	Sha256 []byte `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	Inline []byte `protobuf:"bytes,4,opt,name=inline,proto3" json:"inline,omitempty"`
-	// What wrote it can read it: canonical, or a name of the backend's own.
+	// The format, which decides who can read the part: canonical, or a backend's own format.
 	Format string `protobuf:"bytes,5,opt,name=format,proto3" json:"format,omitempty"`
 	// The backend's own name for it.
 	Name string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
 	// The file was written for an older checkpoint, and is shared with it. Not set in
 	// the ack that names it first.
 	Shared bool `protobuf:"varint,7,opt,name=shared,proto3" json:"shared,omitempty"`
-	// Of the first part: lists and maps are in the snapshot that are kept by entry.
+	// Set on the first part if the snapshot contains lists or maps that are stored entry by entry.
 	Divided       bool `protobuf:"varint,20,opt,name=divided,proto3" json:"divided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7966,25 +7970,25 @@ type SubtaskAck struct {
 	FencingToken uint64                 `protobuf:"varint,4,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	AckedMs      int64                  `protobuf:"varint,5,opt,name=acked_ms,json=ackedMs,proto3" json:"acked_ms,omitempty"`
 	Positions    []*Position            `protobuf:"bytes,6,rep,name=positions,proto3" json:"positions,omitempty"`
-	// Keys and values of all its named states.
+	// The size of the keys and values in all of the subtask's named states.
 	StateBytes uint64 `protobuf:"varint,7,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
-	// Keys and values of the changes since the subtask's last ack, or since its
-	// assignment.
+	// The size of the keys and values flushed since the subtask's last ack, or since its assignment.
 	FlushedBytes uint64 `protobuf:"varint,8,opt,name=flushed_bytes,json=flushedBytes,proto3" json:"flushed_bytes,omitempty"`
 	// Absent where the host could not measure: the subtask had finished.
 	Times *SubtaskCheckpointTimes `protobuf:"bytes,9,opt,name=times,proto3" json:"times,omitempty"`
-	// Of backends on hosts, and the operator state of any. Empty in what JobService answers.
+	// The snapshot parts of a backend on hosts, and the operator state of any backend. Empty in the answers of
+	// JobService.
 	Handles []*StateHandle `protobuf:"bytes,10,rep,name=handles,proto3" json:"handles,omitempty"`
 	// Bytes that were written for this checkpoint alone.
 	UploadedBytes uint64 `protobuf:"varint,11,opt,name=uploaded_bytes,json=uploadedBytes,proto3" json:"uploaded_bytes,omitempty"`
 	// Output for sinks of the guarantee EXACTLY_ONCE.
 	OutputRecords uint64 `protobuf:"varint,12,opt,name=output_records,json=outputRecords,proto3" json:"output_records,omitempty"`
 	OutputBytes   uint64 `protobuf:"varint,13,opt,name=output_bytes,json=outputBytes,proto3" json:"output_bytes,omitempty"`
-	// Bytes of records on their way to the subtask that are a part of its snapshot. From cluster version 6 on.
+	// The bytes of in-flight records in the subtask's snapshot. From cluster version 6 on.
 	InFlightBytes uint64 `protobuf:"varint,30,opt,name=in_flight_bytes,json=inFlightBytes,proto3" json:"in_flight_bytes,omitempty"`
-	// What the program said in CheckpointReady. From cluster version 6 on.
+	// The key types that the program reported in CheckpointReady. From cluster version 6 on.
 	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// Of the operators of the chain, since this generation of the job began. From cluster version 8 on.
+	// The totals of the chain's operators since this generation of the job began. From cluster version 8 on.
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8136,26 +8140,28 @@ func (x *SubtaskAck) GetTotals() []*OperatorTotals {
 // subtask, as its host saw it.
 type SubtaskCheckpointTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From the trigger to the first barrier: of a source its way to the client, else that of another
-	// subtask. By the clocks of two nodes; 0 if the host's is behind.
+	// The time from the trigger to the first barrier: until the barrier is sent to a source's client, or until it arrives
+	// from another subtask. It spans the clocks of two nodes, and is 0 if the host's clock is behind.
 	StartDelayUs uint64 `protobuf:"varint,1,opt,name=start_delay_us,json=startDelayUs,proto3" json:"start_delay_us,omitempty"`
-	// From the barrier to BarrierPassed: the record in hand and the seal. Absent, as
-	// the next, if the stream broke in between.
+	// The time from the barrier to BarrierPassed, in which the client finishes its current record and seals its state.
+	// This field and the next are absent if the stream broke in between.
 	SyncUs *uint64 `protobuf:"varint,2,opt,name=sync_us,json=syncUs,proto3,oneof" json:"sync_us,omitempty"`
-	// From BarrierPassed to CheckpointReady: flushing what was sealed.
+	// The time from BarrierPassed to CheckpointReady, in which the client flushes the sealed state.
 	AsyncUs *uint64 `protobuf:"varint,3,opt,name=async_us,json=asyncUs,proto3,oneof" json:"async_us,omitempty"`
-	// From the first barrier of another subtask to the barrier's way to the client: until everything
-	// before the barriers of all was processed, or until it was cut early. Absent of a source. From cluster version 6 on.
+	// The time from the first barrier of another subtask until the barrier is sent to the client. That happens when all
+	// records before all barriers are processed, or earlier in an unaligned checkpoint. Absent for a source. From cluster
+	// version 6 on.
 	AlignmentUs *uint64 `protobuf:"varint,30,opt,name=alignment_us,json=alignmentUs,proto3,oneof" json:"alignment_us,omitempty"`
-	// How far event time had come at the cut, ms since 1970. An attempt that begins from it continues there.
+	// The watermark at the barrier, in ms since 1970. An attempt that restores the checkpoint continues from there.
 	WatermarkMs *int64 `protobuf:"zigzag64,40,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
-	// The newest watermark that had been passed on at the cut, the lowest number for none, and whether it was idle. Only in jobs with
-	// WatermarkStrategy.follows_sink, and where it is behind watermark_ms.
+	// The newest watermark that had been passed downstream at the barrier (the minimum value for none), and whether it
+	// was idle. Set only in jobs with WatermarkStrategy.follows_sink, and where it is behind watermark_ms.
 	PassedWatermarkMs *int64 `protobuf:"zigzag64,41,opt,name=passed_watermark_ms,json=passedWatermarkMs,proto3,oneof" json:"passed_watermark_ms,omitempty"`
 	PassedIdle        bool   `protobuf:"varint,42,opt,name=passed_idle,json=passedIdle,proto3" json:"passed_idle,omitempty"`
-	// Data time at the cut, the lowest number for none. Absent: as watermark_ms. From cluster version 8 on.
+	// The data time at the barrier, or the minimum value for none. If absent, it equals watermark_ms. From cluster
+	// version 8 on.
 	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// Data time that had been passed on at the cut. Absent: as passed_watermark_ms.
+	// The data time that had been passed downstream at the barrier. If absent, it equals passed_watermark_ms.
 	PassedDataTimeMs *int64 `protobuf:"zigzag64,44,opt,name=passed_data_time_ms,json=passedDataTimeMs,proto3,oneof" json:"passed_data_time_ms,omitempty"`
 	// The subtask had been idle for a minute.
 	PassedSettled bool `protobuf:"varint,45,opt,name=passed_settled,json=passedSettled,proto3" json:"passed_settled,omitempty"`
@@ -8163,7 +8169,7 @@ type SubtaskCheckpointTimes struct {
 	PassedVacant bool `protobuf:"varint,46,opt,name=passed_vacant,json=passedVacant,proto3" json:"passed_vacant,omitempty"`
 	// The input had ended, and windows and joins had fired up to this time.
 	EndedThroughMs *int64 `protobuf:"zigzag64,47,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
-	// They were kept for a next run, which continues at watermark_ms and data_time_ms.
+	// The windows and joins were kept for a next run, which continues at watermark_ms and data_time_ms.
 	Kept          bool `protobuf:"varint,48,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8383,8 +8389,7 @@ type ResolveSinkRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// SinkDescription.id.
 	SinkId string `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
-	// The output that is not known to be published is in the topics; else it is not, and
-	// will be published.
+	// Whether the output in doubt is already in the topics. If not, it will be published.
 	Published     bool   `protobuf:"varint,3,opt,name=published,proto3" json:"published,omitempty"`
 	RequestId     string `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -8490,12 +8495,12 @@ type RedirectSinkRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// SinkDescription.id.
 	SinkId string `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
-	// New names of topics, by those that the sink has.
+	// Maps the sink's current topic names to new ones.
 	Topics map[string]string `protobuf:"bytes,3,rep,name=topics,proto3" json:"topics,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Properties of the producer that are others than before; an empty value removes one.
+	// The producer properties to change. An empty value removes a property.
 	Properties map[string]string `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// What was on its way to the brokers that the sink had may be there, and comes to the
-	// new ones in any case. Needed where that is possible.
+	// Accept that output which was being sent to the old brokers may exist there, and is also published to the new ones.
+	// Required whenever that is possible.
 	AcceptRepeated bool   `protobuf:"varint,5,opt,name=accept_repeated,json=acceptRepeated,proto3" json:"accept_repeated,omitempty"`
 	RequestId      string `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -8615,7 +8620,7 @@ type DiscardOutputRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// SinkDescription.id.
 	SinkId string `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
-	// The output up to this checkpoint; with records, only those of this one.
+	// Discard the output up to this checkpoint. If records is set, discard only those records of this checkpoint.
 	Checkpoint uint64 `protobuf:"varint,3,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	// Records of the output of the checkpoint, counted from 1.
 	Records       []uint64 `protobuf:"varint,4,rep,packed,name=records,proto3" json:"records,omitempty"`
@@ -8861,9 +8866,10 @@ type RollbackRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// As in CancelRequest.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// 0: the one before the current one.
+	// 0 means the generation before the current one.
 	Generation uint32 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	// Begin from the state that the current generation took over, and not from its newest: output since then appears again.
+	// Start from the state that the current generation took over, not from its newest state. Output since then is emitted
+	// again.
 	FromTakeOver  bool `protobuf:"varint,4,opt,name=from_take_over,json=fromTakeOver,proto3" json:"from_take_over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9093,7 +9099,7 @@ type SeekRequest struct {
 	// Uid of the source.
 	Source string      `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	To     *SeekTarget `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
-	// Tell what would happen, and change nothing.
+	// Report what would happen, and change nothing.
 	DryRun        bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9171,7 +9177,7 @@ type RescaleRequest struct {
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Empty: all operators whose parallelism the program does not set by itself.
 	OperatorUid string `protobuf:"bytes,3,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// 0: that which the program declares.
+	// 0 restores the parallelism that the program declares.
 	Parallelism   uint32 `protobuf:"varint,4,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9288,7 +9294,7 @@ func (x *RescaleResponse) GetChanges() []*ParallelismChange {
 	return nil
 }
 
-// ParallelismChange is what became of one operator.
+// ParallelismChange describes how a rescale changed one operator.
 type ParallelismChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid   string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
@@ -9562,7 +9568,7 @@ func (x *SeekResponse) GetSplits() []*SeekSplit {
 	return nil
 }
 
-// SeekSplit is what became of one split.
+// SeekSplit describes how a seek moved one split.
 type SeekSplit struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Topic     string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`

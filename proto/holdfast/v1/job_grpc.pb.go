@@ -55,11 +55,11 @@ const (
 // JobService is the administration of jobs. Any node answers; a node that is
 // not the leader forwards to it.
 type JobServiceClient interface {
-	// Submit makes a job, or joins the running one of the same name and
-	// specification. ALREADY_EXISTS: JOB_SPEC_DIFFERS, JOB_TERMINATED.
+	// Submit creates a job, or joins the running job with the same name and specification. ALREADY_EXISTS:
+	// JOB_SPEC_DIFFERS, JOB_TERMINATED.
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
-	// Attach says to a program that has functions for operators of a job, and not the job itself, where their streams are
-	// needed. INVALID_ARGUMENT: INVALID_JOB_SPEC, where types differ.
+	// Attach is called by a program that implements some operators of another program's job, and returns where its
+	// streams are needed. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
 	Attach(ctx context.Context, in *AttachRequest, opts ...grpc.CallOption) (*AttachResponse, error)
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
@@ -67,10 +67,10 @@ type JobServiceClient interface {
 	ReadHistory(ctx context.Context, in *ReadHistoryRequest, opts ...grpc.CallOption) (*ReadHistoryResponse, error)
 	// Cancel ends a job. Its checkpoints are deleted.
 	Cancel(ctx context.Context, in *CancelRequest, opts ...grpc.CallOption) (*CancelResponse, error)
-	// Resume lets a SUSPENDED job go on from its newest completed checkpoint.
+	// Resume restarts a SUSPENDED job from its newest completed checkpoint.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
-	// Stop ends a job with a savepoint: nothing is processed beyond its cut, and the
-	// job is FINISHED once it is written. Answers with an operation.
+	// Stop ends a job with a savepoint. Nothing is processed after the savepoint's barrier, and the job is FINISHED once
+	// the savepoint is written. Answers with an operation.
 	Stop(ctx context.Context, in *StopRequest, opts ...grpc.CallOption) (*StopResponse, error)
 	// TriggerSavepoint begins a checkpoint whose state is also written to a directory
 	// that belongs to the user. Answers with an operation.
@@ -80,10 +80,10 @@ type JobServiceClient interface {
 	// TriggerCheckpoint begins a checkpoint now and answers with an operation.
 	TriggerCheckpoint(ctx context.Context, in *TriggerCheckpointRequest, opts ...grpc.CallOption) (*TriggerCheckpointResponse, error)
 	GetOperation(ctx context.Context, in *GetOperationRequest, opts ...grpc.CallOption) (*GetOperationResponse, error)
-	// ListCheckpoints tells the bounded history, newest first.
+	// ListCheckpoints returns a job's recent checkpoints, newest first.
 	ListCheckpoints(ctx context.Context, in *ListCheckpointsRequest, opts ...grpc.CallOption) (*ListCheckpointsResponse, error)
-	// DescribeCheckpoint tells of one checkpoint of that history what each subtask
-	// did and took for it. NOT_FOUND: CHECKPOINT_NOT_FOUND.
+	// DescribeCheckpoint returns the sizes and durations of each subtask's part in one recent checkpoint. NOT_FOUND:
+	// CHECKPOINT_NOT_FOUND.
 	DescribeCheckpoint(ctx context.Context, in *DescribeCheckpointRequest, opts ...grpc.CallOption) (*DescribeCheckpointResponse, error)
 	// Watch sends the job's description at once and at every change until it ends.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
@@ -98,20 +98,20 @@ type JobServiceClient interface {
 	ResolveSink(ctx context.Context, in *ResolveSinkRequest, opts ...grpc.CallOption) (*ResolveSinkResponse, error)
 	// RedirectSink sends the output of a sink to other topics, or to another cluster of Kafka.
 	RedirectSink(ctx context.Context, in *RedirectSinkRequest, opts ...grpc.CallOption) (*RedirectSinkResponse, error)
-	// DiscardOutput gives up output that waits to be published.
+	// DiscardOutput discards output that waits to be published.
 	DiscardOutput(ctx context.Context, in *DiscardOutputRequest, opts ...grpc.CallOption) (*DiscardOutputResponse, error)
 	// ReadOutput returns a record that waits to be published.
 	ReadOutput(ctx context.Context, in *ReadOutputRequest, opts ...grpc.CallOption) (*ReadOutputResponse, error)
 	// Rollback lets an earlier generation of a job continue in place of the current one.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
-	// Lock admits for a job only submissions that name the generation which they replace.
+	// Lock makes a job accept only submissions that name the generation which they replace.
 	Lock(ctx context.Context, in *LockRequest, opts ...grpc.CallOption) (*LockResponse, error)
 	// Seek moves a source of a job to other offsets and keeps the state.
 	Seek(ctx context.Context, in *SeekRequest, opts ...grpc.CallOption) (*SeekResponse, error)
 	// Rescale changes the parallelism of a job that is alive. From cluster version 6 on.
 	Rescale(ctx context.Context, in *RescaleRequest, opts ...grpc.CallOption) (*RescaleResponse, error)
-	// ReportProcessExit tells that an operator process is gone, so that its
-	// subtasks need not wait for a timeout. A supervisor calls it.
+	// ReportProcessExit reports that a worker process is gone, so that its subtasks need not wait for a timeout. A
+	// supervisor calls it.
 	ReportProcessExit(ctx context.Context, in *ReportProcessExitRequest, opts ...grpc.CallOption) (*ReportProcessExitResponse, error)
 }
 
@@ -409,11 +409,11 @@ func (c *jobServiceClient) ReportProcessExit(ctx context.Context, in *ReportProc
 // JobService is the administration of jobs. Any node answers; a node that is
 // not the leader forwards to it.
 type JobServiceServer interface {
-	// Submit makes a job, or joins the running one of the same name and
-	// specification. ALREADY_EXISTS: JOB_SPEC_DIFFERS, JOB_TERMINATED.
+	// Submit creates a job, or joins the running job with the same name and specification. ALREADY_EXISTS:
+	// JOB_SPEC_DIFFERS, JOB_TERMINATED.
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
-	// Attach says to a program that has functions for operators of a job, and not the job itself, where their streams are
-	// needed. INVALID_ARGUMENT: INVALID_JOB_SPEC, where types differ.
+	// Attach is called by a program that implements some operators of another program's job, and returns where its
+	// streams are needed. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
 	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
@@ -421,10 +421,10 @@ type JobServiceServer interface {
 	ReadHistory(context.Context, *ReadHistoryRequest) (*ReadHistoryResponse, error)
 	// Cancel ends a job. Its checkpoints are deleted.
 	Cancel(context.Context, *CancelRequest) (*CancelResponse, error)
-	// Resume lets a SUSPENDED job go on from its newest completed checkpoint.
+	// Resume restarts a SUSPENDED job from its newest completed checkpoint.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)
-	// Stop ends a job with a savepoint: nothing is processed beyond its cut, and the
-	// job is FINISHED once it is written. Answers with an operation.
+	// Stop ends a job with a savepoint. Nothing is processed after the savepoint's barrier, and the job is FINISHED once
+	// the savepoint is written. Answers with an operation.
 	Stop(context.Context, *StopRequest) (*StopResponse, error)
 	// TriggerSavepoint begins a checkpoint whose state is also written to a directory
 	// that belongs to the user. Answers with an operation.
@@ -434,10 +434,10 @@ type JobServiceServer interface {
 	// TriggerCheckpoint begins a checkpoint now and answers with an operation.
 	TriggerCheckpoint(context.Context, *TriggerCheckpointRequest) (*TriggerCheckpointResponse, error)
 	GetOperation(context.Context, *GetOperationRequest) (*GetOperationResponse, error)
-	// ListCheckpoints tells the bounded history, newest first.
+	// ListCheckpoints returns a job's recent checkpoints, newest first.
 	ListCheckpoints(context.Context, *ListCheckpointsRequest) (*ListCheckpointsResponse, error)
-	// DescribeCheckpoint tells of one checkpoint of that history what each subtask
-	// did and took for it. NOT_FOUND: CHECKPOINT_NOT_FOUND.
+	// DescribeCheckpoint returns the sizes and durations of each subtask's part in one recent checkpoint. NOT_FOUND:
+	// CHECKPOINT_NOT_FOUND.
 	DescribeCheckpoint(context.Context, *DescribeCheckpointRequest) (*DescribeCheckpointResponse, error)
 	// Watch sends the job's description at once and at every change until it ends.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
@@ -452,20 +452,20 @@ type JobServiceServer interface {
 	ResolveSink(context.Context, *ResolveSinkRequest) (*ResolveSinkResponse, error)
 	// RedirectSink sends the output of a sink to other topics, or to another cluster of Kafka.
 	RedirectSink(context.Context, *RedirectSinkRequest) (*RedirectSinkResponse, error)
-	// DiscardOutput gives up output that waits to be published.
+	// DiscardOutput discards output that waits to be published.
 	DiscardOutput(context.Context, *DiscardOutputRequest) (*DiscardOutputResponse, error)
 	// ReadOutput returns a record that waits to be published.
 	ReadOutput(context.Context, *ReadOutputRequest) (*ReadOutputResponse, error)
 	// Rollback lets an earlier generation of a job continue in place of the current one.
 	Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
-	// Lock admits for a job only submissions that name the generation which they replace.
+	// Lock makes a job accept only submissions that name the generation which they replace.
 	Lock(context.Context, *LockRequest) (*LockResponse, error)
 	// Seek moves a source of a job to other offsets and keeps the state.
 	Seek(context.Context, *SeekRequest) (*SeekResponse, error)
 	// Rescale changes the parallelism of a job that is alive. From cluster version 6 on.
 	Rescale(context.Context, *RescaleRequest) (*RescaleResponse, error)
-	// ReportProcessExit tells that an operator process is gone, so that its
-	// subtasks need not wait for a timeout. A supervisor calls it.
+	// ReportProcessExit reports that a worker process is gone, so that its subtasks need not wait for a timeout. A
+	// supervisor calls it.
 	ReportProcessExit(context.Context, *ReportProcessExitRequest) (*ReportProcessExitResponse, error)
 	mustEmbedUnimplementedJobServiceServer()
 }

@@ -72,9 +72,8 @@ func (SnapshotKind) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{0}
 }
 
-// CheckpointMetadata is the payload of the file _metadata of a checkpoint or
-// savepoint. It is written last: what it names is there. The frame around it is
-// in stateserver/storage/DESIGN.md.
+// CheckpointMetadata is the payload of the file _metadata of a checkpoint or savepoint. It is written last, so every
+// file that it names exists. stateserver/storage/DESIGN.md describes the framing.
 type CheckpointMetadata struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The release that wrote it.
@@ -90,14 +89,13 @@ type CheckpointMetadata struct {
 	Kind        SnapshotKind `protobuf:"varint,7,opt,name=kind,proto3,enum=holdfast.v1.SnapshotKind" json:"kind,omitempty"`
 	// In the order of the job's specification.
 	Operators []*OperatorSnapshot `protobuf:"bytes,8,rep,name=operators,proto3" json:"operators,omitempty"`
-	// Sinks of the guarantee EXACTLY_ONCE, with what of their output up to this checkpoint
-	// was not published when this was written.
+	// The EXACTLY_ONCE sinks, each with its output up to this checkpoint that was unpublished when the file was written.
 	Sinks []*SinkSnapshot `protobuf:"bytes,9,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	// The cluster of the job.
 	ClusterId string `protobuf:"bytes,10,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// An InFlight of each subtask that has one, in the order of the operators and of the indexes.
 	InFlight []*Content `protobuf:"bytes,11,rep,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
-	// Those of the job up to this checkpoint.
+	// The job's readings up to this checkpoint.
 	Readings      []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -217,8 +215,8 @@ func (x *CheckpointMetadata) GetReadings() []*Reading {
 	return nil
 }
 
-// InFlight is what was on its way from other subtasks to one at the cut of a checkpoint: none of it is in the state, and
-// positions are after it.
+// InFlight holds the records that were in flight to one subtask at a checkpoint. The state does not include their
+// effects, but the source positions are past them.
 type InFlight struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskIndex uint32                 `protobuf:"varint,1,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
@@ -281,10 +279,10 @@ func (x *InFlight) GetRecords() []*InFlightRecords {
 	return nil
 }
 
-// InFlightRecords came on one edge.
+// InFlightRecords holds the in-flight records of one edge.
 type InFlightRecords struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The operator that the edge leads into, which of its inputs it is, and whose output it has.
+	// The receiving operator, the index of its input, and the sending operator.
 	OperatorUid   string       `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Input         uint32       `protobuf:"varint,2,opt,name=input,proto3" json:"input,omitempty"`
 	FromUid       string       `protobuf:"bytes,3,opt,name=from_uid,json=fromUid,proto3" json:"from_uid,omitempty"`
@@ -360,15 +358,15 @@ type SinkSnapshot struct {
 	SubtaskIndex uint32    `protobuf:"varint,3,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
 	Spec         *SinkSpec `protobuf:"bytes,4,opt,name=spec,proto3" json:"spec,omitempty"`
 	Opened       bool      `protobuf:"varint,5,opt,name=opened,proto3" json:"opened,omitempty"`
-	// Newest checkpoint whose output is published; 0: none.
+	// The newest checkpoint whose output is published, or 0.
 	Published uint64 `protobuf:"varint,6,opt,name=published,proto3" json:"published,omitempty"`
 	// By rising ids.
 	Units []*OutputUnit `protobuf:"bytes,7,rep,name=units,proto3" json:"units,omitempty"`
-	// It is closed once it is finished: the job that made it is over.
+	// The sink must be closed once it is finished, because the job that created it has ended.
 	Close bool `protobuf:"varint,8,opt,name=close,proto3" json:"close,omitempty"`
-	// sequence_sha256 of the unit `published`; empty: 0, or it was never known.
+	// The sequence_sha256 of the unit `published`. Empty if nothing is published or the hash is unknown.
 	PublishedSequenceSha256 []byte `protobuf:"bytes,9,opt,name=published_sequence_sha256,json=publishedSequenceSha256,proto3" json:"published_sequence_sha256,omitempty"`
-	// First topics that it had before spec, and whose partition 0 may have its marker.
+	// The topics that were the sink's first topic before a redirection. Its marker may be on partition 0 of one of them.
 	MarkerTopics  []string `protobuf:"bytes,10,rep,name=marker_topics,json=markerTopics,proto3" json:"marker_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -479,18 +477,17 @@ func (x *SinkSnapshot) GetMarkerTopics() []string {
 type OutputUnit struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	CheckpointId uint64                 `protobuf:"varint,1,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// The unit before it; 0: the beginning.
+	// The checkpoint of the previous unit, or 0 for the first unit.
 	Prev    uint64 `protobuf:"varint,2,opt,name=prev,proto3" json:"prev,omitempty"`
 	Records uint64 `protobuf:"varint,3,opt,name=records,proto3" json:"records,omitempty"`
 	Size    uint64 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
-	// Of the contents, 32 bytes.
+	// The SHA-256 of the contents, 32 bytes.
 	Sha256  []byte   `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	Content *Content `protobuf:"bytes,6,opt,name=content,proto3" json:"content,omitempty"`
-	// Of the whole sequence up to here, 32 bytes: SHA-256 over that of the unit before it
-	// (nothing at the beginning), checkpoint_id in 8 bytes big endian, and sha256. The
-	// marker has it.
+	// The 32-byte hash of the whole sequence up to this unit. It is the SHA-256 of the previous unit's sequence_sha256
+	// (empty for the first unit), checkpoint_id in 8 bytes big endian, and sha256. The marker stores it.
 	SequenceSha256 []byte `protobuf:"bytes,7,opt,name=sequence_sha256,json=sequenceSha256,proto3" json:"sequence_sha256,omitempty"`
-	// Records of it that a person has given up, counted from 1: they are not published.
+	// The records that the user has discarded, counted from 1. They are not published.
 	Discarded []uint64 `protobuf:"varint,8,rep,packed,name=discarded,proto3" json:"discarded,omitempty"`
 	// In place of content, if several subtasks of a gathered sink had output: their parts, by subtask index. sha256 is then taken
 	// over the parts' hashes. From cluster version 9 on, like the following fields.
@@ -498,11 +495,11 @@ type OutputUnit struct {
 	// Set if this entry stands for several units. checkpoint_id, sequence_sha256 and watermark_ms are then the last unit's, prev and
 	// completed_ms are the first unit's, and content is the pack's file.
 	Pack *Pack `protobuf:"bytes,10,opt,name=pack,proto3" json:"pack,omitempty"`
-	// Of a gathered sink: the lowest data time that its subtasks had passed at the cut.
+	// For a gathered sink: the lowest data time that its subtasks had passed at the barrier.
 	WatermarkMs *int64 `protobuf:"zigzag64,11,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
-	// Of a gathered sink: when the checkpoint completed.
+	// For a gathered sink: when the checkpoint completed.
 	CompletedMs int64 `protobuf:"varint,12,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"`
-	// Of a gathered sink: the checkpoint had records in flight. From cluster version 11 on.
+	// For a gathered sink: set if the checkpoint had records in flight. From cluster version 11 on.
 	InFlight      bool `protobuf:"varint,20,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -750,15 +747,16 @@ type OperatorSnapshot struct {
 	// As in the job's specification at that time; max_parallelism is resolved,
 	// never 0.
 	Operator *Operator `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
-	// Of a source: where reading goes on.
+	// For a source: where reading continues.
 	Positions []*Position `protobuf:"bytes,2,rep,name=positions,proto3" json:"positions,omitempty"`
-	// Those that have state, by index.
+	// The subtasks that have state, by index.
 	Subtasks []*SubtaskSnapshot `protobuf:"bytes,3,rep,name=subtasks,proto3" json:"subtasks,omitempty"`
-	// The type that the keys of its state had, where the program did not declare it. Empty: nobody knows, or there were several.
+	// The key type of the operator's state, if the program did not declare it. Empty if it is unknown, or if there were
+	// several.
 	KeyType string `protobuf:"bytes,60,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
-	// How far event time had come in the slowest subtask, ms since 1970.
+	// The watermark of the slowest subtask, in ms since 1970.
 	WatermarkMs *int64 `protobuf:"zigzag64,10,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
-	// Data time, the lowest number for none. Absent: as watermark_ms.
+	// The data time, or the minimum value for none. If absent, it equals watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,11,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// Of a window, as in ClosedWindows.
 	ClosedThroughMs *int64 `protobuf:"zigzag64,12,opt,name=closed_through_ms,json=closedThroughMs,proto3,oneof" json:"closed_through_ms,omitempty"`
@@ -876,15 +874,15 @@ func (x *OperatorSnapshot) GetUnstampedThroughMs() int64 {
 type SubtaskSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Index uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// Key groups of its keyed states. Both 0: it has none.
+	// The key groups of the subtask's keyed states. Both are 0 if it has none.
 	KeyGroupStart uint32 `protobuf:"varint,2,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
 	// Exclusive.
 	KeyGroupEnd uint32 `protobuf:"varint,3,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
 	// Who wrote it.
 	FencingToken uint64           `protobuf:"varint,4,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Snapshots    []*StateSnapshot `protobuf:"bytes,5,rep,name=snapshots,proto3" json:"snapshots,omitempty"`
-	// OperatorStates of the subtask. What is in it belongs to all operators of the
-	// chain, or to this one alone. Absent: it has none.
+	// The OperatorStates of the subtask, either for all operators of the chain or for this operator alone. Absent if
+	// there is no operator state.
 	OperatorState *Content `protobuf:"bytes,6,opt,name=operator_state,json=operatorState,proto3" json:"operator_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -962,20 +960,20 @@ func (x *SubtaskSnapshot) GetOperatorState() *Content {
 	return nil
 }
 
-// StateSnapshot is one snapshot in one format. A restore needs all of a subtask.
+// StateSnapshot is one snapshot in one format. A restore needs all snapshots of a subtask.
 type StateSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// canonical, or a backend's own, like pebble.
 	Format string `protobuf:"bytes,1,opt,name=format,proto3" json:"format,omitempty"`
-	// The states that are in it; empty: all of the operator.
+	// The states that the snapshot contains. Empty means all states of the operator.
 	States []string        `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
 	Files  []*SnapshotFile `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`
 	// The state backend that wrote it and can read it. Empty for canonical.
 	Backend string `protobuf:"bytes,4,opt,name=backend,proto3" json:"backend,omitempty"`
-	// The numbers by which a snapshot of a backend's own knows the states above, in
-	// their order. What else is in it belongs to other operators of the same chain.
+	// The numbers by which a backend's native snapshot identifies the states above, in the same order. Other states in it
+	// belong to other operators of the chain.
 	StateIds []uint32 `protobuf:"varint,5,rep,packed,name=state_ids,json=stateIds,proto3" json:"state_ids,omitempty"`
-	// Lists and maps are in it that are kept by entry: some keys are not those of the job.
+	// The snapshot contains lists or maps that are stored entry by entry, so some of its keys are not the job's keys.
 	Divided       bool `protobuf:"varint,20,opt,name=divided,proto3" json:"divided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1105,7 +1103,7 @@ type OperatorStateContent struct {
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	// As it was when the state was taken.
 	State *OperatorStateDescriptor `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	// A list, or of BROADCAST a map, as docs/protocol.md encodes them.
+	// A list or, for BROADCAST, a map, encoded as in docs/protocol.md.
 	Content       []byte `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1170,7 +1168,7 @@ type SnapshotFile struct {
 	Handle *Content `protobuf:"bytes,2,opt,name=handle,proto3" json:"handle,omitempty"`
 	// Other checkpoints of the job may refer to the same file.
 	Shared bool `protobuf:"varint,3,opt,name=shared,proto3" json:"shared,omitempty"`
-	// The backend's own, where it is not that of the snapshot.
+	// The file's backend-specific format, if it differs from the snapshot's.
 	Format        string `protobuf:"bytes,4,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1234,7 +1232,7 @@ func (x *SnapshotFile) GetFormat() string {
 	return ""
 }
 
-// Content is contents, or a file that has them.
+// Content holds bytes inline, or names a file that holds them.
 type Content struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Handle:
@@ -1326,8 +1324,8 @@ type FileHandle struct {
 	Size uint64 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
 	// 32 bytes.
 	Sha256 []byte `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	// The last bytes, at most 48: who reads only parts of a file notices by them
-	// that it is another one.
+	// The file's last bytes, at most 48. A reader that reads only parts of the file uses them to detect that it is the
+	// wrong file.
 	Tail          []byte `protobuf:"bytes,4,opt,name=tail,proto3" json:"tail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1396,7 +1394,7 @@ type SnapshotHeader struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid    string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	MaxParallelism uint32                 `protobuf:"varint,2,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
-	// Key groups that are in it, also those without an entry.
+	// The key groups that the file covers, including those without entries.
 	KeyGroupStart uint32 `protobuf:"varint,3,opt,name=key_group_start,json=keyGroupStart,proto3" json:"key_group_start,omitempty"`
 	// Exclusive.
 	KeyGroupEnd uint32 `protobuf:"varint,4,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
@@ -1533,8 +1531,8 @@ func (x *SnapshotState) GetBytes() uint64 {
 	return 0
 }
 
-// ReachedTime is how far time had certainly come for an operator while timers before it in its chain were still due. What they put out is
-// not late, so the operator continues at this time if it gets a chain of its own.
+// ReachedTime is the event time that an operator had certainly reached while upstream timers in its chain were still
+// due. The output of those timers is not late, so the operator continues from this time if it gets its own chain.
 type ReachedTime struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WatermarkMs   int64                  `protobuf:"zigzag64,1,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`

@@ -101,7 +101,7 @@ const (
 	FailureClass_FAILURE_CLASS_UNSPECIFIED FailureClass = 0
 	// User code: counts against the restart strategy.
 	FailureClass_FAILURE_CLASS_USER FailureClass = 1
-	// The world outside: counts against the restart strategy.
+	// An external system: counts against the restart strategy.
 	FailureClass_FAILURE_CLASS_EXTERNAL FailureClass = 2
 	// A bug in the client: counts against the restart strategy.
 	FailureClass_FAILURE_CLASS_INTERNAL FailureClass = 3
@@ -820,15 +820,14 @@ type Hello struct {
 	ClientName      string `protobuf:"bytes,2,opt,name=client_name,json=clientName,proto3" json:"client_name,omitempty"`
 	ClientVersion   string `protobuf:"bytes,3,opt,name=client_version,json=clientVersion,proto3" json:"client_version,omitempty"`
 	JobId           string `protobuf:"bytes,4,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Uids this process has code for. A subtask is assigned only to a stream
-	// that names every operator of its chain.
+	// The uids of the operators that this process implements. A subtask is assigned only to a stream that names every
+	// operator of its chain.
 	OperatorUids []string `protobuf:"bytes,5,rep,name=operator_uids,json=operatorUids,proto3" json:"operator_uids,omitempty"`
-	// 1 to 64 characters, random, one for each slot, the same on every stream
-	// that the slot opens in its life.
+	// A random id of the slot, 1 to 64 characters long. Every stream that the slot opens has the same id.
 	InstanceId string `protobuf:"bytes,6,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
 	// One for each process; HOLDFAST_PROCESS_ID where a supervisor gave one.
 	ProcessId string `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`
-	// Set to go on with an attempt whose stream broke.
+	// Set to resume an attempt whose stream broke.
 	Resume *ResumeAttempt `protobuf:"bytes,8,opt,name=resume,proto3" json:"resume,omitempty"`
 	// The client knows GoAway.may_stay.
 	AcceptsMoves bool `protobuf:"varint,9,opt,name=accepts_moves,json=acceptsMoves,proto3" json:"accepts_moves,omitempty"`
@@ -836,9 +835,11 @@ type Hello struct {
 	AcceptsEdges bool `protobuf:"varint,10,opt,name=accepts_edges,json=acceptsEdges,proto3" json:"accepts_edges,omitempty"`
 	// The client knows ValueSection.found 2: lists and maps that are read by entry.
 	AcceptsDivided bool `protobuf:"varint,20,opt,name=accepts_divided,json=acceptsDivided,proto3" json:"accepts_divided,omitempty"`
-	// Slots of the process, each with a stream of its own; 0: as many as SubmitResponse.streams says. Absent: unknown.
+	// The number of slots of the process, each with its own stream. 0 means as many as SubmitResponse.streams says.
+	// Absent if unknown.
 	TaskSlots *uint32 `protobuf:"varint,30,opt,name=task_slots,json=taskSlots,proto3,oneof" json:"task_slots,omitempty"`
-	// Of a program that attaches to the job of another one: as SubmitRequest.release. Subtasks go to the newest release first.
+	// For a program that attaches to another program's job: its release, as in SubmitRequest. Subtasks go to the newest
+	// release first.
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
 	// The client knows section 15 of the protocol: watermarks and timers.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
@@ -1041,9 +1042,9 @@ type Welcome struct {
 	// heartbeat for this long the host ends the stream.
 	SessionTimeoutMs uint32  `protobuf:"varint,6,opt,name=session_timeout_ms,json=sessionTimeoutMs,proto3" json:"session_timeout_ms,omitempty"`
 	Limits           *Limits `protobuf:"bytes,7,opt,name=limits,proto3" json:"limits,omitempty"`
-	// Client addresses of all members but agents, the leader's not marked: any will do.
+	// The client addresses of all members except agents. Any of them will do; the leader is not marked.
 	Addresses []string `protobuf:"bytes,8,rep,name=addresses,proto3" json:"addresses,omitempty"`
-	// With Hello.accepts_divided: a list or map may outgrow limits.value_bytes, which bounds each of its entries then.
+	// With Hello.accepts_divided: a list or map may exceed limits.value_bytes, which then limits each of its entries.
 	Divides bool `protobuf:"varint,20,opt,name=divides,proto3" json:"divides,omitempty"`
 	// The host knows section 18 of the protocol.
 	TakesReports  bool `protobuf:"varint,80,opt,name=takes_reports,json=takesReports,proto3" json:"takes_reports,omitempty"`
@@ -1155,21 +1156,20 @@ func (x *Welcome) GetTakesReports() bool {
 type DiscoverSplits struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// With checkpoints: every split needs its start offset as a number. Without:
-	// none; each attempt resolves them itself, once it holds its token.
+	// Set for a job with checkpoints, where every split needs a numeric start offset. Without checkpoints, each attempt
+	// resolves the offsets itself once it holds its token.
 	ResolveOffsets bool `protobuf:"varint,2,opt,name=resolve_offsets,json=resolveOffsets,proto3" json:"resolve_offsets,omitempty"`
 	// Splits whose positions are known: they need no start offset.
 	Known []*Split `protobuf:"bytes,3,rep,name=known,proto3" json:"known,omitempty"`
 	// Comes back in the answer.
 	RequestId uint64 `protobuf:"varint,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// A split that is not among known is new: it begins at its first offset, whatever the
-	// source is told to begin at.
+	// A split that is not in known is new, and starts at its first offset regardless of the source's configured start.
 	NewAtFirstOffset bool `protobuf:"varint,5,opt,name=new_at_first_offset,json=newAtFirstOffset,proto3" json:"new_at_first_offset,omitempty"`
-	// A person moves the source: start_offset of each split is to be the offset that this means, whatever is known and
-	// whatever the source is told to begin at. Asked beside any other question.
+	// Set when the user seeks the source. The start_offset of each split must then be this target's offset, regardless of
+	// known splits and of the configured start. This request may overlap with other requests.
 	Sought *SeekTarget `protobuf:"bytes,6,opt,name=sought,proto3" json:"sought,omitempty"`
-	// The job begins without state that was there of its name. What the group has committed is of an earlier job, and the
-	// source begins where it would without it.
+	// The job starts without the earlier state of its name. The consumer group's offsets belong to an earlier job, so the
+	// source starts as if the group had none.
 	WithoutGroup  bool `protobuf:"varint,7,opt,name=without_group,json=withoutGroup,proto3" json:"without_group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1403,12 +1403,12 @@ type Split struct {
 	Partition uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
 	// The next offset to read. Absent: resolved by the attempt itself.
 	StartOffset *int64 `protobuf:"varint,3,opt,name=start_offset,json=startOffset,proto3,oneof" json:"start_offset,omitempty"`
-	// Of a bounded source: the first offset that is not read any more. Fixed by
-	// discovery, so that every attempt ends at the same place.
+	// For a bounded source: the offset at which reading stops, exclusive. Discovery fixes it, so that every attempt ends
+	// at the same place.
 	StopOffset *int64 `protobuf:"varint,4,opt,name=stop_offset,json=stopOffset,proto3,oneof" json:"stop_offset,omitempty"`
-	// What start_offset was read from, as in Position. A source that finds another topic or cluster there reports
-	// OFFSET_OUT_OF_RANGE instead of reading on. Up, topic_id and cluster_id are needed in the first split of a topic
-	// only; down, each split has them.
+	// The origin of start_offset, as in Position. A source that finds another topic or cluster reports
+	// OFFSET_OUT_OF_RANGE instead of reading on. A client need send topic_id and cluster_id only in the first split of
+	// each topic; the host sends them in every split.
 	LeaderEpoch   *int32 `protobuf:"varint,5,opt,name=leader_epoch,json=leaderEpoch,proto3,oneof" json:"leader_epoch,omitempty"`
 	TopicId       []byte `protobuf:"bytes,6,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
 	ClusterId     string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -1495,12 +1495,12 @@ func (x *Split) GetClusterId() string {
 	return ""
 }
 
-// AddSplits gives the running attempt splits that were found later. One that it has
-// already is ignored.
+// AddSplits gives the running attempt splits that were discovered later. The attempt ignores splits that it already
+// has.
 type AddSplits struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// One without start_offset (only without checkpoints) begins at its first offset.
+	// A split without start_offset, which occurs only without checkpoints, starts at its first offset.
 	Splits        []*Split `protobuf:"bytes,2,rep,name=splits,proto3" json:"splits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1558,7 +1558,7 @@ type Heartbeat struct {
 	Source *SourceProgress `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	// With Assign.report_records: the record that the attempt takes once this heartbeat is echoed.
 	InHand *RecordPlace `protobuf:"bytes,3,opt,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
-	// Those that no earlier heartbeat has carried (docs/protocol.md, section 18).
+	// The samples that no earlier heartbeat has carried (docs/protocol.md, section 18).
 	Samples       []*RecordSample `protobuf:"bytes,80,rep,name=samples,proto3" json:"samples,omitempty"`
 	LogLines      []*LogLine      `protobuf:"bytes,81,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1635,7 +1635,7 @@ type Peek struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RecordSample.
 	Operator string `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
-	// Sampling ends after so many records, or after this time.
+	// Sampling ends after this many records, or after this time.
 	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	WaitMs        uint32 `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1699,7 +1699,7 @@ type RecordPlace struct {
 	Topic     string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	Partition uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
 	Offset    int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
-	// Of a record that came from other subtasks: the uid of the source that read it.
+	// For a record that came from another subtask: the uid of the source that read it.
 	OperatorUid   string `protobuf:"bytes,4,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1778,7 +1778,7 @@ type SourceProgress struct {
 	Times *TaskTimes `protobuf:"bytes,5,opt,name=times,proto3" json:"times,omitempty"`
 	// Records that came too late for their windows and joins since the attempt began.
 	LateRecords uint64 `protobuf:"varint,30,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
-	// Of the operators of the chain, since the attempt began (docs/protocol.md, section 17).
+	// The totals of the chain's operators since the attempt began (docs/protocol.md, section 17).
 	Totals []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	// See docs/protocol.md, section 18.
 	Functions []*FunctionTime `protobuf:"bytes,80,rep,name=functions,proto3" json:"functions,omitempty"`
@@ -1889,14 +1889,14 @@ func (x *SourceProgress) GetMetricsTruncated() bool {
 	return false
 }
 
-// TaskTimes is what the time went into since the attempt began. The three add up to it.
+// TaskTimes says how an attempt has spent its time. The three values add up to the time since it began.
 type TaskTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Work on records, and waits for state.
+	// Time spent processing records and waiting for state.
 	BusyMs uint64 `protobuf:"varint,1,opt,name=busy_ms,json=busyMs,proto3" json:"busy_ms,omitempty"`
 	// There was nothing to process.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
-	// No record could begin, because other subtasks or a sink did not take what was put out.
+	// Time in which no record could be processed, because other subtasks or a sink did not accept the output.
 	BackpressuredMs uint64 `protobuf:"varint,3,opt,name=backpressured_ms,json=backpressuredMs,proto3" json:"backpressured_ms,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -2014,25 +2014,25 @@ type Assign struct {
 	KeyGroupEnd uint32     `protobuf:"varint,8,opt,name=key_group_end,json=keyGroupEnd,proto3" json:"key_group_end,omitempty"`
 	Splits      []*Split   `protobuf:"bytes,9,rep,name=splits,proto3" json:"splits,omitempty"`
 	StateIds    []*StateId `protobuf:"bytes,10,rep,name=state_ids,json=stateIds,proto3" json:"state_ids,omitempty"`
-	// 0: state begins empty, or without checkpoints as it is.
+	// 0 if the attempt starts with empty state or, in a job without checkpoints, with the current state.
 	RestoredCheckpointId uint64 `protobuf:"varint,11,opt,name=restored_checkpoint_id,json=restoredCheckpointId,proto3" json:"restored_checkpoint_id,omitempty"`
 	// The newest completed checkpoint: it and all older ones are decided.
 	LatestCompletedId  uint64 `protobuf:"varint,12,opt,name=latest_completed_id,json=latestCompletedId,proto3" json:"latest_completed_id,omitempty"`
 	CheckpointsEnabled bool   `protobuf:"varint,13,opt,name=checkpoints_enabled,json=checkpointsEnabled,proto3" json:"checkpoints_enabled,omitempty"`
 	// Keys carry their key group (= source partition) in every section.
 	CoPartitioned bool `protobuf:"varint,14,opt,name=co_partitioned,json=coPartitioned,proto3" json:"co_partitioned,omitempty"`
-	// RestoredOperatorState messages that follow; the attempt begins behind the last.
+	// The number of RestoredOperatorState messages that follow. The attempt starts after the last one.
 	OperatorStateMessages uint32 `protobuf:"varint,15,opt,name=operator_state_messages,json=operatorStateMessages,proto3" json:"operator_state_messages,omitempty"`
 	// The sinks of the chain whose output the host publishes (EXACTLY_ONCE).
 	Sinks []*SinkId `protobuf:"bytes,16,rep,name=sinks,proto3" json:"sinks,omitempty"`
-	// A person accepted that records are missing: a split whose start is not there any more begins where reading can
-	// continue, and is no OFFSET_OUT_OF_RANGE.
+	// The user has accepted that records are missing. A split whose start offset is gone continues at the next available
+	// offset, instead of failing with OFFSET_OUT_OF_RANGE.
 	AcceptGap bool `protobuf:"varint,17,opt,name=accept_gap,json=acceptGap,proto3" json:"accept_gap,omitempty"`
-	// Of a co-partitioned subtask: a person accepted that records of one key are in several
-	// partitions, and nobody is to look for that.
+	// For a co-partitioned subtask: the user has accepted that records of one key are in several partitions, so the
+	// client must not check for that.
 	PartitioningAccepted bool `protobuf:"varint,18,opt,name=partitioning_accepted,json=partitioningAccepted,proto3" json:"partitioning_accepted,omitempty"`
-	// Attempts ended again and again without a new checkpoint, perhaps because of one record that their process does not
-	// survive: the client tells of each record before it takes it, in Heartbeat.in_hand.
+	// Attempts have ended repeatedly without a new checkpoint, perhaps because one record kills their process. The client
+	// must report each record in Heartbeat.in_hand before processing it.
 	ReportRecords bool `protobuf:"varint,19,opt,name=report_records,json=reportRecords,proto3" json:"report_records,omitempty"`
 	// Records that ended attempts: they are treated as failed, without a call of user code.
 	FailedRecords []*RecordPlace `protobuf:"bytes,20,rep,name=failed_records,json=failedRecords,proto3" json:"failed_records,omitempty"`
@@ -2041,11 +2041,12 @@ type Assign struct {
 	Inputs []*EdgeId `protobuf:"bytes,21,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	// Edges on which output of the chain goes to other subtasks.
 	Outputs []*EdgeId `protobuf:"bytes,22,rep,name=outputs,proto3" json:"outputs,omitempty"`
-	// What a value may have that comes in pieces (docs/protocol.md, 5.14); 0: none may.
+	// The maximum size of a value that is sent in pieces (docs/protocol.md, 5.14). 0 means that pieces are not allowed.
 	PiecedValueBytes uint32 `protobuf:"varint,30,opt,name=pieced_value_bytes,json=piecedValueBytes,proto3" json:"pieced_value_bytes,omitempty"`
-	// Time goes through the job: a source sends SourceTimes, and Watermark says how far time has come.
+	// The job uses event time: sources send SourceTimes, and the host sends Watermark.
 	EventTime bool `protobuf:"varint,31,opt,name=event_time,json=eventTime,proto3" json:"event_time,omitempty"`
-	// Of operators whose keyed state is restored: its keys have this type, and others would not find it (docs/protocol.md, 4.11).
+	// The key types of the operators whose keyed state is restored. Keys of another type would not find that state
+	// (docs/protocol.md, 4.11).
 	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	// The host sends Watermark.data_time_ms and Watermark.tables_loading (docs/protocol.md, 15.9 and 15.10).
 	DataTime bool `protobuf:"varint,70,opt,name=data_time,json=dataTime,proto3" json:"data_time,omitempty"`
@@ -2053,9 +2054,10 @@ type Assign struct {
 	StrictTime bool `protobuf:"varint,71,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
 	// The source feeds the table of a join: it sends no SourceTimes until it has read the table.
 	LoadsTable bool `protobuf:"varint,72,opt,name=loads_table,json=loadsTable,proto3" json:"loads_table,omitempty"`
-	// Of a source in a job with windows or joins by event time: how much older than an earlier record a record may be.
+	// For a source in a job with event-time windows or joins: how much older than an earlier record a record may be.
 	MaxOutOfOrdernessMs *uint64 `protobuf:"varint,73,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3,oneof" json:"max_out_of_orderness_ms,omitempty"`
-	// Of windows whose lateness an earlier version of the program may have had otherwise.
+	// The discarded windows of operators whose allowed lateness may have been different in an earlier version of the
+	// program.
 	ClosedWindows []*ClosedWindows `protobuf:"bytes,74,rep,name=closed_windows,json=closedWindows,proto3" json:"closed_windows,omitempty"`
 	// The records of the source are the rows of a table, of which the last one counts. A source of files reads all of them in one subtask.
 	ReadsInOrder bool `protobuf:"varint,75,opt,name=reads_in_order,json=readsInOrder,proto3" json:"reads_in_order,omitempty"`
@@ -2063,7 +2065,7 @@ type Assign struct {
 	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
 	// The job's windows and joins have OperatorDefinition.withdraws.
 	Withdrawals bool `protobuf:"varint,80,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
-	// With withdrawals, the most bytes that one state of the subtask may have; 0: there is no such limit.
+	// With withdrawals, the maximum size in bytes of one state of the subtask. 0 means no limit.
 	MaxStateBytes uint64 `protobuf:"varint,81,opt,name=max_state_bytes,json=maxStateBytes,proto3" json:"max_state_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2337,11 +2339,12 @@ func (x *Assign) GetMaxStateBytes() uint64 {
 	return 0
 }
 
-// ClosedWindows tells which windows of an operator have been given up for good, whatever its allowed lateness is now.
+// ClosedWindows says which windows of an operator have been discarded permanently, regardless of its current allowed
+// lateness.
 type ClosedWindows struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// Those whose last millisecond is not after this time.
+	// The discarded windows are those whose last millisecond is at or before this time.
 	ThroughMs int64 `protobuf:"zigzag64,2,opt,name=through_ms,json=throughMs,proto3" json:"through_ms,omitempty"`
 	// An earlier run of the job has reached the end of its input, and has emitted the results up to this time.
 	EndedThroughMs *int64 `protobuf:"zigzag64,3,opt,name=ended_through_ms,json=endedThroughMs,proto3,oneof" json:"ended_through_ms,omitempty"`
@@ -2413,13 +2416,13 @@ func (x *ClosedWindows) GetUnstampedThroughMs() int64 {
 type EdgeId struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The operator that the edge leads into, and which of its inputs it is, from 0.
+	// The receiving operator, and the index of its input, from 0.
 	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Input       uint32 `protobuf:"varint,3,opt,name=input,proto3" json:"input,omitempty"`
-	// The operator whose output it has.
+	// The sending operator.
 	FromUid      string       `protobuf:"bytes,4,opt,name=from_uid,json=fromUid,proto3" json:"from_uid,omitempty"`
 	Partitioning Partitioning `protobuf:"varint,5,opt,name=partitioning,proto3,enum=holdfast.v1.Partitioning" json:"partitioning,omitempty"`
-	// Subtasks that it leads to.
+	// The number of receiving subtasks.
 	Parallelism   uint32 `protobuf:"varint,6,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2501,8 +2504,7 @@ func (x *EdgeId) GetParallelism() uint32 {
 type RestoredOperatorState struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// A content may be cut anywhere: it goes on in the first state of the next message,
-	// which has the same names.
+	// A content may be split at any byte. It continues in the first state of the next message, under the same names.
 	States        []*OperatorState `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2557,7 +2559,7 @@ type OperatorState struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	StateName   string                 `protobuf:"bytes,2,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
-	// A list, or of BROADCAST a map. Empty: no element.
+	// A list or, for BROADCAST, a map. Empty if it has no elements.
 	Content       []byte `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2728,12 +2730,12 @@ func (x *StateId) GetId() uint32 {
 	return 0
 }
 
-// Resume answers Hello.resume: the attempt goes on under a new token.
+// Resume answers Hello.resume: the attempt continues under a new token.
 type Resume struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Attempt      uint64                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// Frames through this seq are applied; later ones go again, same seq.
+	// Frames up to this seq are applied. The client sends later ones again, with the same seq.
 	LastSeq           uint64 `protobuf:"varint,3,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	LatestCompletedId uint64 `protobuf:"varint,4,opt,name=latest_completed_id,json=latestCompletedId,proto3" json:"latest_completed_id,omitempty"`
 	unknownFields     protoimpl.UnknownFields
@@ -2865,16 +2867,16 @@ type KeySection struct {
 	StateId uint32                 `protobuf:"varint,1,opt,name=state_id,json=stateId,proto3" json:"state_id,omitempty"`
 	// Set if and only if the subtask is co-partitioned.
 	KeyGroup *uint32 `protobuf:"varint,2,opt,name=key_group,json=keyGroup,proto3,oneof" json:"key_group,omitempty"`
-	// Bytes of each key, in order.
+	// The length of each key in bytes, in order.
 	KeyLengths []uint32 `protobuf:"varint,3,rep,packed,name=key_lengths,json=keyLengths,proto3" json:"key_lengths,omitempty"`
 	// All keys, one after the other.
 	Keys []byte `protobuf:"bytes,4,opt,name=keys,proto3" json:"keys,omitempty"`
-	// Where there are any, one for each key: what is read is not its whole value. Bytes of each, in order.
+	// If present, the length in bytes of one part for each key. The request then reads only that part of the key's value.
 	PartLengths []uint32 `protobuf:"varint,5,rep,packed,name=part_lengths,json=partLengths,proto3" json:"part_lengths,omitempty"`
-	// The keys of entries of maps; with pages, where the page before ended, empty for the first one.
+	// The keys of map entries. When reading pages, the place where the previous page ended, or empty for the first page.
 	Parts []byte `protobuf:"bytes,6,opt,name=parts,proto3" json:"parts,omitempty"`
 	Pages bool   `protobuf:"varint,7,opt,name=pages,proto3" json:"pages,omitempty"`
-	// In place of keys: of a state of the kind TIMERS, those that are due.
+	// An alternative to keys, for a state of the kind TIMERS: read the timers that are due.
 	Due           *DueTimers `protobuf:"bytes,8,opt,name=due,proto3" json:"due,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2969,11 +2971,11 @@ func (x *KeySection) GetDue() *DueTimers {
 // DueTimers asks for timers in the order of their times.
 type DueTimers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to this time, ms since 1970. Absent: up to that of the host's clock.
+	// Return timers up to this time, in ms since 1970. The default is the host's clock.
 	UntilMs *int64 `protobuf:"zigzag64,1,opt,name=until_ms,json=untilMs,proto3,oneof" json:"until_ms,omitempty"`
-	// The timer after which to continue; empty: the first.
+	// The timer after which to continue. If empty, start with the first timer.
 	After []byte `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	// The most that are wanted; 0: as many as fit into a message.
+	// The maximum number of timers. 0 means as many as fit into a message.
 	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3038,7 +3040,7 @@ type Values struct {
 	RequestId    uint64                 `protobuf:"varint,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Sections     []*ValueSection        `protobuf:"bytes,3,rep,name=sections,proto3" json:"sections,omitempty"`
 	Last         bool                   `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`
-	// The host's clock, in ms since 1970: by it what has a TTL is over.
+	// The host's clock, in ms since 1970. It decides which values with a TTL have expired.
 	TimeMs        int64 `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3205,9 +3207,9 @@ type Timers struct {
 	// Bytes of each timer, in order (docs/protocol.md, 15.6).
 	Lengths []uint32 `protobuf:"varint,1,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`
 	Timers  []byte   `protobuf:"bytes,2,opt,name=timers,proto3" json:"timers,omitempty"`
-	// Of a co-partitioned subtask, the key group of each.
+	// For a co-partitioned subtask, the key group of each timer.
 	KeyGroups []uint32 `protobuf:"varint,3,rep,packed,name=key_groups,json=keyGroups,proto3" json:"key_groups,omitempty"`
-	// The time of the first one that is not among them, due or not. Absent: there is none.
+	// The time of the first timer that is not included, whether due or not. Absent if there is none.
 	NextMs        *int64 `protobuf:"zigzag64,4,opt,name=next_ms,json=nextMs,proto3,oneof" json:"next_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3275,7 +3277,7 @@ func (x *Timers) GetNextMs() int64 {
 type Flush struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// From 1 in each attempt, shared with CheckpointReady and Finished.
+	// Numbered from 1 in each attempt, in one sequence with CheckpointReady and Finished.
 	Seq           uint64          `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Sections      []*FlushSection `protobuf:"bytes,3,rep,name=sections,proto3" json:"sections,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3435,7 +3437,7 @@ func (x *FlushSection) GetValues() []byte {
 type SinkOutput struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// From 1 in each attempt, of all sinks together; not the seq of flushes.
+	// Numbered from 1 in each attempt, in one sequence for all sinks. It is separate from the seq of flushes.
 	OutputSeq uint64 `protobuf:"varint,2,opt,name=output_seq,json=outputSeq,proto3" json:"output_seq,omitempty"`
 	// SinkId.id.
 	SinkId uint32       `protobuf:"varint,3,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
@@ -3511,7 +3513,7 @@ func (x *SinkOutput) GetEdgeId() uint32 {
 	return 0
 }
 
-// Input is records that other subtasks put out.
+// Input holds records that other subtasks have emitted.
 type Input struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -3591,7 +3593,7 @@ func (x *Input) GetLast() bool {
 	return false
 }
 
-// InputProcessed tells that the client has processed every record of the inputs up to this one.
+// InputProcessed reports that the client has processed every record of the inputs up to this one.
 type InputProcessed struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken    uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -3644,31 +3646,30 @@ func (x *InputProcessed) GetThroughInputSeq() uint64 {
 	return 0
 }
 
-// OutputBatch is records of Kafka as columns, in their order. It has as many records as
-// key_lengths.
+// OutputBatch holds Kafka records in columns, in order. The number of records is the length of key_lengths.
 type OutputBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Bytes of each key plus one; 0: it is null.
+	// The length of each key in bytes, plus one. 0 means null.
 	KeyLengths []uint32 `protobuf:"varint,1,rep,packed,name=key_lengths,json=keyLengths,proto3" json:"key_lengths,omitempty"`
 	Keys       []byte   `protobuf:"bytes,2,opt,name=keys,proto3" json:"keys,omitempty"`
-	// Bytes of each value plus one; 0: it is null.
+	// The length of each value in bytes, plus one. 0 means null.
 	ValueLengths []uint32 `protobuf:"varint,3,rep,packed,name=value_lengths,json=valueLengths,proto3" json:"value_lengths,omitempty"`
 	Values       []byte   `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`
 	// Ms since 1970.
 	TimestampsMs []int64 `protobuf:"zigzag64,5,rep,packed,name=timestamps_ms,json=timestampsMs,proto3" json:"timestamps_ms,omitempty"`
 	// The topic of each record, an index into SinkSpec.topics. Empty: all go to the first.
 	Topics []uint32 `protobuf:"varint,6,rep,packed,name=topics,proto3" json:"topics,omitempty"`
-	// The partition of each record; -1: by the key, as Kafka's own partitioner does. Empty:
-	// all by their keys.
+	// The partition of each record. -1 chooses it by the key, as Kafka's own partitioner does. If empty, all records are
+	// partitioned by key.
 	Partitions []int32 `protobuf:"zigzag32,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
-	// Of the records that have any, in their order.
+	// The headers of the records that have any, in the order of the records.
 	Headers []*OutputHeaders `protobuf:"bytes,8,rep,name=headers,proto3" json:"headers,omitempty"`
-	// Of records for other subtasks: the splits from which they come. One without a topic is that of records that come from no
-	// single one.
+	// For records sent to other subtasks: the splits that they derive from. An origin without a topic stands for records
+	// that derive from no single split.
 	Origins []*Origin `protobuf:"bytes,12,rep,name=origins,proto3" json:"origins,omitempty"`
-	// The origin of each record, an index into origins. Empty: all are of the first.
+	// The origin of each record, as an index into origins. If empty, all records have the first origin.
 	RecordOrigins []uint32 `protobuf:"varint,13,rep,packed,name=record_origins,json=recordOrigins,proto3" json:"record_origins,omitempty"`
-	// How far the offset of each record is from that of its origin. Empty: nobody knows where the records come from.
+	// The offset of each record relative to its origin's offset. Empty if the offsets are unknown.
 	RecordOffsets []int64 `protobuf:"zigzag64,14,rep,packed,name=record_offsets,json=recordOffsets,proto3" json:"record_offsets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3781,7 +3782,7 @@ func (x *OutputBatch) GetRecordOffsets() []int64 {
 	return nil
 }
 
-// Origin is a split of a source, and the offset from which those of records are counted.
+// Origin is a split of a source, with the base offset that the offsets of records are relative to.
 type Origin struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Uid of the source.
@@ -3984,7 +3985,7 @@ func (x *OutputHeader) GetValue() []byte {
 	return nil
 }
 
-// SinkAck tells that the host keeps every output up to this one for the next checkpoint.
+// SinkAck confirms that the host holds every output up to this one for the next checkpoint.
 type SinkAck struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken     uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4042,7 +4043,7 @@ type FlushAck struct {
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// Every frame with a seq up to this one is durable.
 	ThroughSeq uint64 `protobuf:"varint,2,opt,name=through_seq,json=throughSeq,proto3" json:"through_seq,omitempty"`
-	// For the program's log: a limit of its state is near.
+	// A warning for the program's log that its state is near a limit.
 	Notice        string `protobuf:"bytes,3,opt,name=notice,proto3" json:"notice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4185,13 +4186,13 @@ func (x *Barrier) GetThen() BarrierThen {
 	return BarrierThen_BARRIER_THEN_UNSPECIFIED
 }
 
-// BarrierPassed tells that the cut was made.
+// BarrierPassed reports that the client has sealed its state for the checkpoint.
 type BarrierPassed struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Of a chain with inputs, the first record behind the cut: its Input, and its index in the batch. An Input that has not
-	// come yet is the one after the newest.
+	// For a chain with inputs, the first record after the barrier: its Input, and its index in the batch. If that Input
+	// has not arrived yet, this is the number after the newest one.
 	InputSeq    uint64 `protobuf:"varint,3,opt,name=input_seq,json=inputSeq,proto3" json:"input_seq,omitempty"`
 	InputRecord uint32 `protobuf:"varint,4,opt,name=input_record,json=inputRecord,proto3" json:"input_record,omitempty"`
 	// The latest event timer of a window or a join that the end of time has fired (docs/protocol.md, 15.11).
@@ -4271,15 +4272,15 @@ type CheckpointReady struct {
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	Seq          uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	CheckpointId uint64                 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// As they were at the seal, one for each split of the subtask.
+	// The positions at the seal, one for each split of the subtask.
 	Positions []*Position `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
-	// As they were at the seal, one for each operator state of the chain.
+	// The contents at the seal, one for each operator state of the chain.
 	OperatorStates []*OperatorState `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
 	// The subtask cannot take part: the checkpoint is aborted with this reason.
 	Declined *Error `protobuf:"bytes,6,opt,name=declined,proto3" json:"declined,omitempty"`
-	// Of operators with keyed state: the type that the keys had up to the seal (docs/protocol.md, 6.12).
+	// For operators with keyed state: the type that the keys had up to the seal (docs/protocol.md, 6.12).
 	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
-	// Of the operators of the chain, from the start of the attempt to the seal (docs/protocol.md, section 17).
+	// The totals of the chain's operators, from the start of the attempt to the seal (docs/protocol.md, section 17).
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4601,8 +4602,8 @@ func (x *Fenced) GetAttempt() uint64 {
 	return 0
 }
 
-// Refused answers a flush, and everything later of its attempt, that was not
-// applied for good. The attempt is over; the job's status tells what follows.
+// Refused answers a flush that was permanently rejected, and all later frames of its attempt. The attempt has ended;
+// the job's status shows what happens next.
 type Refused struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken  uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4721,10 +4722,10 @@ func (x *JobEnded) GetReason() *Error {
 type GoAway struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Reason *Error                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The node to go to, where only that one will do: it has the subtask's state.
+	// The node to connect to, if only that node will do because it has the subtask's state.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// The stream is only to be moved, so that the nodes have equally many: a client that cannot connect to the address
-	// stays. Sent where Hello.accepts_moves is set.
+	// The move only serves to balance streams among nodes, so a client that cannot connect to the address stays. Sent
+	// only if Hello.accepts_moves is set.
 	MayStay       bool `protobuf:"varint,3,opt,name=may_stay,json=mayStay,proto3" json:"may_stay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4781,12 +4782,12 @@ func (x *GoAway) GetMayStay() bool {
 	return false
 }
 
-// Failed tells that the attempt cannot go on. The client stops it first.
+// Failed reports that the attempt cannot continue. The client stops the attempt first.
 type Failed struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	FailureClass FailureClass           `protobuf:"varint,2,opt,name=failure_class,json=failureClass,proto3,enum=holdfast.v1.FailureClass" json:"failure_class,omitempty"`
-	// reason, message, and under the metadata key "stack" where the failure was.
+	// The reason and the message. The metadata key "stack" holds the stack trace.
 	Error         *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4843,9 +4844,8 @@ func (x *Failed) GetError() *Error {
 	return nil
 }
 
-// EndOfInput tells, with checkpoints, that a bounded source is at its end: nothing is
-// processed any more, and the subtask waits for its last checkpoint. It has no seq and
-// is sent again after each Resume.
+// EndOfInput reports, in a job with checkpoints, that a bounded source has reached its end. The subtask processes
+// nothing more, and waits for its last checkpoint. The message has no seq, and is sent again after each Resume.
 type EndOfInput struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4899,8 +4899,8 @@ func (x *EndOfInput) GetAfterCheckpointId() uint64 {
 	return 0
 }
 
-// Finished follows the last flush of a subtask whose bounded source is at its
-// end; with checkpoints, the completion of one whose cut is behind that end.
+// Finished follows the last flush of a subtask whose bounded source has reached its end. With checkpoints, it also
+// waits for the completion of a checkpoint whose barrier came after that end.
 type Finished struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4909,7 +4909,7 @@ type Finished struct {
 	Positions []*Position `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
 	// One for each operator state of the chain.
 	OperatorStates []*OperatorState `protobuf:"bytes,4,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// Of the operators of the chain, since the attempt began (docs/protocol.md, section 17).
+	// The totals of the chain's operators since the attempt began (docs/protocol.md, section 17).
 	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4980,13 +4980,13 @@ func (x *Finished) GetTotals() []*OperatorTotals {
 	return nil
 }
 
-// SourceTimes tells how far a source has come in time. Only where Assign.event_time is set.
+// SourceTimes reports the event-time progress of a source. It is sent only if Assign.event_time is set.
 type SourceTimes struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Those of which something has changed.
+	// The splits whose times have changed.
 	Splits []*SplitTime `protobuf:"bytes,2,rep,name=splits,proto3" json:"splits,omitempty"`
-	// Every record of a bounded source is processed: time goes to its end.
+	// Every record of a bounded source is processed, so the watermark moves to the end of time.
 	Last bool `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
 	// The newest Watermark.time_at_end_ms for which everything is processed.
 	TimeAtEndMs *int64 `protobuf:"zigzag64,4,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
@@ -5065,11 +5065,12 @@ type SplitTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Index of the split: those of Assign come first, then those of AddSplits.
 	Split uint32 `protobuf:"varint,1,opt,name=split,proto3" json:"split,omitempty"`
-	// The highest timestamp of the records that were processed. Absent: none was.
+	// The highest timestamp of the processed records. Absent if no record was processed.
 	MaxTimestampMs *int64 `protobuf:"zigzag64,2,opt,name=max_timestamp_ms,json=maxTimestampMs,proto3,oneof" json:"max_timestamp_ms,omitempty"`
-	// Everything that the split has is read.
+	// All records that the split currently has are read.
 	AtEnd bool `protobuf:"varint,3,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
-	// The same, where a timestamp ahead of the clock counts as the moment when it was read. Absent: as max_timestamp_ms.
+	// Like max_timestamp_ms, except that a timestamp ahead of the clock counts as the time when it was read. If absent,
+	// it equals max_timestamp_ms.
 	DataTimestampMs *int64 `protobuf:"zigzag64,4,opt,name=data_timestamp_ms,json=dataTimestampMs,proto3,oneof" json:"data_timestamp_ms,omitempty"`
 	// Older records are still to come, so the timestamps go into checkpoints, but do not move time yet.
 	Unordered bool `protobuf:"varint,5,opt,name=unordered,proto3" json:"unordered,omitempty"`
@@ -5151,21 +5152,21 @@ func (x *SplitTime) GetVacant() bool {
 	return false
 }
 
-// Watermark tells that time has come this far. It is for the records after the inputs that came before it.
+// Watermark advances event time. It applies after all inputs that were sent before it.
 type Watermark struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	// Ms since 1970; the highest number is the end of time.
+	// The time in ms since 1970. The maximum value is the end of time.
 	TimeMs int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Nothing is at hand to be read, and time stands still.
+	// There is nothing to read, and the watermark is not advancing.
 	Idle bool `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
 	// The source is too far ahead of its alignment group: it should take no more records until a Watermark comes without this.
 	Pause bool `protobuf:"varint,4,opt,name=pause,proto3" json:"pause,omitempty"`
-	// Of a source that follows a sink: time has come this far once everything is processed that its splits have now.
+	// For a source that follows a sink: the time that is reached once all records currently in its splits are processed.
 	TimeAtEndMs *int64 `protobuf:"zigzag64,5,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
-	// How far the records alone have moved time; never after time_ms. Absent: as time_ms.
+	// The data time, which only records advance. It is never after time_ms, and equals time_ms if absent.
 	DataTimeMs *int64 `protobuf:"zigzag64,6,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
-	// A table before this subtask has not been read yet in this attempt.
+	// A table upstream of this subtask has not been read yet in this attempt.
 	TablesLoading bool `protobuf:"varint,7,opt,name=tables_loading,json=tablesLoading,proto3" json:"tables_loading,omitempty"`
 	// The state of the subtask is near its limit, so it should keep no further provisional inputs apart (docs/protocol.md, 16.8).
 	StateNearLimit bool `protobuf:"varint,20,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
@@ -5259,14 +5260,14 @@ func (x *Watermark) GetStateNearLimit() bool {
 	return false
 }
 
-// WatermarkPassed tells that everything that was due is done, and what that put out is sent.
+// WatermarkPassed reports that all timers that were due have fired, and that their output is sent.
 type WatermarkPassed struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// Those of Watermark.
 	TimeMs int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Idle   bool  `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
-	// That of Watermark. The host needs it only after Resume.
+	// The data time of the Watermark. The host needs it only after Resume.
 	DataTimeMs *int64 `protobuf:"zigzag64,4,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// State that is kept only for revisions is near a limit: the host moves data time up to the watermark.
 	StateNearLimit bool `protobuf:"varint,5,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`

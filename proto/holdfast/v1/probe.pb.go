@@ -163,7 +163,7 @@ type FunctionTime struct {
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	// Java and TypeScript run several functions in one operator; this is the name of one. Empty: the operator itself.
 	Function string `protobuf:"bytes,2,opt,name=function,proto3" json:"function,omitempty"`
-	// From 0 to 1000, without the time of the functions after it.
+	// From 0 to 1000, excluding the time of downstream functions.
 	MsPerSecond   uint32 `protobuf:"varint,3,opt,name=ms_per_second,json=msPerSecond,proto3" json:"ms_per_second,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -433,7 +433,7 @@ func (x *Histogram) GetMax() float64 {
 	return 0
 }
 
-// RecordSample is a record as text, for people. Long texts are cut.
+// RecordSample is a record as readable text. Long texts are truncated.
 type RecordSample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  SampleKind             `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.SampleKind" json:"kind,omitempty"`
@@ -728,7 +728,7 @@ type JobMetric struct {
 	// The least and the greatest value: of a counter or gauge among the subtasks, or of a histogram.
 	Min float64 `protobuf:"fixed64,3,opt,name=min,proto3" json:"min,omitempty"`
 	Max float64 `protobuf:"fixed64,4,opt,name=max,proto3" json:"max,omitempty"`
-	// Of a histogram: the number of values, and quantiles that are estimated from the buckets.
+	// For a histogram: the number of values, and quantiles that are estimated from the buckets.
 	Count         uint64  `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	P50           float64 `protobuf:"fixed64,6,opt,name=p50,proto3" json:"p50,omitempty"`
 	P95           float64 `protobuf:"fixed64,7,opt,name=p95,proto3" json:"p95,omitempty"`
@@ -828,7 +828,7 @@ type PeekRequest struct {
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// The uid of an operator, or a FunctionTime.function.
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// The most records of each kind; 0 means 10, and the limit is 100.
+	// The maximum number of records of each kind. 0 means 10, and the limit is 100.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// How long to wait for emitted records, at most 60 seconds. Absent: 3 seconds. 0: return only late and failed records.
 	WaitMs        *uint32 `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3,oneof" json:"wait_ms,omitempty"`
@@ -897,12 +897,12 @@ func (x *PeekRequest) GetWaitMs() uint32 {
 // PeekResponse lists records, oldest first.
 type PeekResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Emitted during the call. Of a sink: the records that it took.
+	// The records emitted during the call. For a sink, the records that it received.
 	Emitted []*RecordSample `protobuf:"bytes,1,rep,name=emitted,proto3" json:"emitted,omitempty"`
-	// The newest that were sampled, also in earlier attempts.
+	// The newest sampled records, including those of earlier attempts.
 	Late   []*RecordSample `protobuf:"bytes,2,rep,name=late,proto3" json:"late,omitempty"`
 	Failed []*RecordSample `protobuf:"bytes,3,rep,name=failed,proto3" json:"failed,omitempty"`
-	// Why records may be missing, for people.
+	// Notes for the user on why records may be missing.
 	Notes         []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -969,7 +969,7 @@ func (x *PeekResponse) GetNotes() []string {
 type ReadLogsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// The most lines; 0 means 200, and the limit is 1000.
+	// The maximum number of lines. 0 means 200, and the limit is 1000.
 	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

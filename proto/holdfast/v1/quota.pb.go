@@ -85,7 +85,7 @@ type Quota struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "job:NAME", "user:NAME" or "cluster". The name "*" sets the default for each job, or for each user.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// A limit that is absent is that of the default. 0: there is none.
+	// An absent limit falls back to the default. 0 means no limit.
 	LogBytes      *uint64 `protobuf:"varint,2,opt,name=log_bytes,json=logBytes,proto3,oneof" json:"log_bytes,omitempty"`
 	StorageBytes  *uint64 `protobuf:"varint,3,opt,name=storage_bytes,json=storageBytes,proto3,oneof" json:"storage_bytes,omitempty"`
 	Subtasks      *uint64 `protobuf:"varint,4,opt,name=subtasks,proto3,oneof" json:"subtasks,omitempty"`

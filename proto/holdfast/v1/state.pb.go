@@ -31,7 +31,7 @@ const (
 	SnapshotFault_SNAPSHOT_FAULT_TOO_LONG    SnapshotFault = 3
 	// The right size, and other bytes.
 	SnapshotFault_SNAPSHOT_FAULT_FLIPPED SnapshotFault = 4
-	// There, and not named by _metadata. The snapshot can be restored all the same.
+	// The file exists, but _metadata does not name it. The snapshot can still be restored.
 	SnapshotFault_SNAPSHOT_FAULT_FOREIGN SnapshotFault = 5
 )
 
@@ -211,10 +211,10 @@ type GetResponse struct {
 	Entries []*StateEntry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	// As declared by the state's descriptor.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
-	// How the values are to be read. With a TTL they have their times.
+	// How to decode the values. With a TTL, each value includes its timestamp.
 	StateDescriptor *StateDescriptor `protobuf:"bytes,3,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
-	// Set where it is an operator state; then the descriptor above is that of an element.
-	// The entries of each key are those of all subtasks that have it.
+	// Set for an operator state; state_descriptor then describes one element. Each key has an entry for every subtask
+	// that holds it.
 	OperatorState *OperatorStateDescriptor `protobuf:"bytes,4,opt,name=operator_state,json=operatorState,proto3" json:"operator_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -280,16 +280,15 @@ func (x *GetResponse) GetOperatorState() *OperatorStateDescriptor {
 
 type StateEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of an operator state: the key of the map, or the place in the list from 0, as
-	// 8 bytes, big endian.
+	// For an operator state: the key of the map, or the index in the list as 8 bytes big endian.
 	Key   []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// Absent is not empty.
+	// Distinguishes an absent value from an empty one.
 	Found bool `protobuf:"varint,3,opt,name=found,proto3" json:"found,omitempty"`
-	// Of ReadSnapshot: that of the key. Of an operator state: the index of the subtask.
+	// In ReadSnapshot, the key group of the key. For an operator state, the index of the subtask.
 	KeyGroup uint32 `protobuf:"varint,4,opt,name=key_group,json=keyGroup,proto3" json:"key_group,omitempty"`
-	// Of ReadSnapshot: the value is a part of a large list or map, which has an entry for each. By it, in place of the key, the
-	// entry is in order.
+	// In ReadSnapshot, set if the value is one part of a large list or map, which has an entry for each part. Such
+	// entries are ordered by this field instead of the key.
 	Part          []byte `protobuf:"bytes,20,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -536,11 +535,11 @@ type QueryRequest struct {
 	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
 	// string, int64, float64, bool, json or bytes. The default is the job's type, or string if that is unknown.
 	KeyType string `protobuf:"bytes,5,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
-	// Of a map: only the value of this entry is returned.
+	// For a map: return only the value of this entry.
 	MapKey *string `protobuf:"bytes,6,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
 	// Read the working state instead of the newest completed checkpoint.
 	Live bool `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`
-	// The most entries of a page; 0 means 1,000, and the limit is 10,000.
+	// The maximum number of entries in a page. 0 means 1,000, and the limit is 10,000.
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// From the previous page; empty for the first.
 	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -855,7 +854,7 @@ func (x *DescribeSnapshotResponse) GetSnapshot() *SnapshotDescription {
 	return nil
 }
 
-// SnapshotDescription is a checkpoint or savepoint by its _metadata.
+// SnapshotDescription describes a checkpoint or savepoint, based on its _metadata.
 type SnapshotDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Path  string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -874,8 +873,8 @@ type SnapshotDescription struct {
 	FileBytes uint64 `protobuf:"varint,10,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
 	// Bytes of state and output in _metadata itself.
 	InlineBytes uint64 `protobuf:"varint,11,opt,name=inline_bytes,json=inlineBytes,proto3" json:"inline_bytes,omitempty"`
-	// Sinks of the guarantee EXACTLY_ONCE, with what of their output up to the checkpoint
-	// was not published when it was written. Nothing is known of nodes and problems.
+	// The EXACTLY_ONCE sinks, each with its output up to the checkpoint that was unpublished when the snapshot was
+	// written. Their nodes and problems are unknown.
 	Sinks []*SinkDescription `protobuf:"bytes,12,rep,name=sinks,proto3" json:"sinks,omitempty"`
 	// The key types of the operators whose program declared none.
 	KeyTypes      []*KeyType `protobuf:"bytes,13,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
@@ -1008,7 +1007,7 @@ type SnapshotOperatorDescription struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in the job's specification at that time.
 	Operator *Operator `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
-	// Of a source: where reading goes on.
+	// For a source: where reading continues.
 	Positions []*Position                   `protobuf:"bytes,2,rep,name=positions,proto3" json:"positions,omitempty"`
 	Subtasks  []*SnapshotSubtaskDescription `protobuf:"bytes,3,rep,name=subtasks,proto3" json:"subtasks,omitempty"`
 	// In the order of the operator's states.
@@ -1094,7 +1093,7 @@ type SnapshotSubtaskDescription struct {
 	Formats   []string `protobuf:"bytes,4,rep,name=formats,proto3" json:"formats,omitempty"`
 	Files     uint64   `protobuf:"varint,5,opt,name=files,proto3" json:"files,omitempty"`
 	FileBytes uint64   `protobuf:"varint,6,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
-	// Of them: of files that other checkpoints of the job may name too.
+	// The part of those bytes in files that other checkpoints of the job may share.
 	SharedBytes   uint64 `protobuf:"varint,7,opt,name=shared_bytes,json=sharedBytes,proto3" json:"shared_bytes,omitempty"`
 	InlineBytes   uint64 `protobuf:"varint,8,opt,name=inline_bytes,json=inlineBytes,proto3" json:"inline_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1252,7 +1251,7 @@ func (x *SnapshotStateDescription) GetBytes() uint64 {
 type SnapshotOperatorStateDescription struct {
 	state protoimpl.MessageState   `protogen:"open.v1"`
 	State *OperatorStateDescriptor `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// Of all subtasks: elements, or entries of maps. Absent where it cannot be read.
+	// The number of list elements or map entries in all subtasks. Absent if the state cannot be read.
 	Entries *uint64 `protobuf:"varint,2,opt,name=entries,proto3,oneof" json:"entries,omitempty"`
 	// Of the contents.
 	Bytes         *uint64 `protobuf:"varint,3,opt,name=bytes,proto3,oneof" json:"bytes,omitempty"`
@@ -1317,16 +1316,16 @@ type ReadSnapshotRequest struct {
 	Path        string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	StateName   string `protobuf:"bytes,3,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
-	// Only these, at most 10,000; absent keys are not answered. Empty: all.
+	// Read only these keys, at most 10,000; keys without a value are left out. If empty, read all keys.
 	Keys     [][]byte `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
 	KeysOnly bool     `protobuf:"varint,5,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
 	// A large list or map may come in several entries of the same key, one after the other,
 	// each with some of its elements.
 	InParts bool `protobuf:"varint,6,opt,name=in_parts,json=inParts,proto3" json:"in_parts,omitempty"`
-	// What the caller declares the state to be: values come as a job with this descriptor would
-	// have them after a restore, or are refused as that would be. Absent: as they are.
+	// The caller's declaration of the state. Values are converted or refused as in a restore into a job with this
+	// descriptor. If absent, they are returned as stored.
 	Declared *StateDescriptor `protobuf:"bytes,7,opt,name=declared,proto3" json:"declared,omitempty"`
-	// The same of an operator state.
+	// Like declared, for an operator state.
 	DeclaredOperator *OperatorStateDescriptor `protobuf:"bytes,8,opt,name=declared_operator,json=declaredOperator,proto3" json:"declared_operator,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1420,10 +1419,10 @@ func (x *ReadSnapshotRequest) GetDeclaredOperator() *OperatorStateDescriptor {
 
 type ReadSnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the first message, which comes also where there are no entries.
+	// Set in the first message, which is sent even if there are no entries.
 	StateDescriptor *StateDescriptor `protobuf:"bytes,1,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
-	// All are found. With a TTL the values have their times, and what is over is there
-	// too: time stands still in a snapshot.
+	// All entries have found set. With a TTL, values include their timestamps, and expired values are included, because
+	// nothing expires within a snapshot.
 	Entries []*StateEntry `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
 	// As in GetResponse; the entries are ordered by subtask and key then.
 	OperatorState *OperatorStateDescriptor `protobuf:"bytes,3,opt,name=operator_state,json=operatorState,proto3" json:"operator_state,omitempty"`
@@ -1617,7 +1616,7 @@ type SnapshotProblem struct {
 	Path   string        `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Fault  SnapshotFault `protobuf:"varint,2,opt,name=fault,proto3,enum=holdfast.v1.SnapshotFault" json:"fault,omitempty"`
 	Detail string        `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
-	// Who needs it; empty and 0 for a foreign file.
+	// The operator and subtask that need the file. Empty and 0 for a foreign file.
 	OperatorUid   string `protobuf:"bytes,4,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	SubtaskIndex  uint32 `protobuf:"varint,5,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1689,7 +1688,7 @@ func (x *SnapshotProblem) GetSubtaskIndex() uint32 {
 	return 0
 }
 
-// SnapshotVerified is what was read.
+// SnapshotVerified summarizes what the verification has read.
 type SnapshotVerified struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Files         uint64                 `protobuf:"varint,1,opt,name=files,proto3" json:"files,omitempty"`
@@ -1750,8 +1749,8 @@ func (x *SnapshotVerified) GetProblems() uint32 {
 	return 0
 }
 
-// WriteSnapshotRequest is a part of a savepoint. The first one is begin; what is said of an
-// operator comes before the entries of its states.
+// WriteSnapshotRequest is one part of a savepoint. The first message is begin, and an operator's change must come
+// before the entries of its states.
 type WriteSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Part:
@@ -1854,10 +1853,10 @@ type BeginSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The savepoint gets a directory of its own in this one.
 	Directory string `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
-	// A checkpoint or savepoint, as in DescribeSnapshotRequest: what is not changed is as it is
-	// there. Empty: there is nothing else than what is sent.
+	// The checkpoint or savepoint to start from, as in DescribeSnapshotRequest. Everything that is not changed is copied
+	// from it. If empty, the savepoint contains only the data that is sent.
 	Base string `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
-	// For display. Empty: that of base.
+	// The job's name, for display. The default is the name in base.
 	JobName       string `protobuf:"bytes,3,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1914,26 +1913,24 @@ func (x *BeginSnapshot) GetJobName() string {
 	return ""
 }
 
-// OperatorChange says what an operator has in the savepoint. What it does not name stays as it
-// is in base.
+// OperatorChange describes the changes to one operator. Anything that it does not mention is copied from base.
 type OperatorChange struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	// The operator and all that it has is left out; nothing else is set then.
+	// Leave out the operator with all its state. No other field may be set then.
 	Removed bool `protobuf:"varint,2,opt,name=removed,proto3" json:"removed,omitempty"`
 	// States whose entries are sent. They take the place of those of the same name.
 	States         []*StateDescriptor         `protobuf:"bytes,3,rep,name=states,proto3" json:"states,omitempty"`
 	OperatorStates []*OperatorStateDescriptor `protobuf:"bytes,4,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
 	// States of either kind that are left out.
 	RemovedStates []string `protobuf:"bytes,5,rep,name=removed_states,json=removedStates,proto3" json:"removed_states,omitempty"`
-	// Of a source: where reading begins, in place of all positions that it has in base. A
-	// partition without one is read from its first offset.
+	// For a source: the start positions, which replace all of its positions in base. A partition without a position is
+	// read from its first offset.
 	Positions []*Position `protobuf:"bytes,6,rep,name=positions,proto3" json:"positions,omitempty"`
-	// The key groups of its state, as the job will have them; 0: as in base, and 128 of an
-	// operator that it does not have.
+	// The number of key groups that the job will have. 0 means the number in base, or 128 for a new operator.
 	MaxParallelism uint32 `protobuf:"varint,7,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
-	// The type of the keys that are sent, as in OperatorInput. One that differs from that in base
-	// is refused while a state of base stays.
+	// The type of the keys that are sent, as in OperatorInput. It must match the type in base if any state of base is
+	// kept.
 	KeyType       string `protobuf:"bytes,8,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2030,11 +2027,10 @@ type EntriesOfState struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	StateName   string                 `protobuf:"bytes,2,opt,name=state_name,json=stateName,proto3" json:"state_name,omitempty"`
-	// Values are as ReadSnapshot sends them, with their times where there is a TTL. Several
-	// entries of one key: lists are put together, entries of maps replace those of the same key,
-	// and of anything else the last one counts. The key group counts only where it is the
-	// partition of the source (co-partitioned); of an operator state the key is that of a
-	// map, and empty for an element of a list.
+	// Values have the form in which ReadSnapshot sends them, including timestamps if there is a TTL. If a key has several
+	// entries, lists are concatenated, maps are merged, and otherwise the last entry wins. The key group is used only for
+	// co-partitioned state, where it is the source partition. For an operator state, the key is the map key, or empty for
+	// a list element.
 	Entries       []*StateEntry `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -32,8 +32,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// StateService reads state, for tools, and writes savepoints. It changes nothing of a job.
-// Operator state is read of checkpoints only: else it is in the operator's process.
+// StateService lets tools read state and write savepoints. It never changes a job. Operator state can be read only from
+// checkpoints, because the live copy is in the worker's process.
 type StateServiceClient interface {
 	// Get reads keys of one named state, live or of a completed checkpoint.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
@@ -43,23 +43,19 @@ type StateServiceClient interface {
 	// Query reads keys or a page of a keyed state, by default from the newest completed checkpoint. Keys are text and values are JSON.
 	// Any node answers. Clients with typed state use holdfast.simple.v1.QueryService instead.
 	Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error)
-	// DescribeSnapshot tells what is in a checkpoint or savepoint that lies in a
-	// directory, without its job. This and the next two are answered by any node, from
-	// the storage; the directory must lie below one of the node's allowed roots.
-	// RESTORE_FAILED: there is none, or it is damaged. PATH_NOT_ALLOWED.
+	// DescribeSnapshot describes a checkpoint or savepoint in a directory; its job need not exist. Any node answers this
+	// call and the next two from the storage. The directory must be below one of the node's allowed roots, or the call
+	// fails with PATH_NOT_ALLOWED. It fails with RESTORE_FAILED if the snapshot is missing or damaged.
 	DescribeSnapshot(ctx context.Context, in *DescribeSnapshotRequest, opts ...grpc.CallOption) (*DescribeSnapshotResponse, error)
-	// ReadSnapshot sends one state of such a snapshot, ordered by key group and key, so
-	// that two can be compared as they come. An error after some entries means that
-	// what follows could not be read.
+	// ReadSnapshot streams one state of such a snapshot, ordered by key group and key, so that two snapshots can be
+	// compared while they are read. An error after some entries means that the rest could not be read.
 	ReadSnapshot(ctx context.Context, in *ReadSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadSnapshotResponse], error)
-	// VerifySnapshot reads every file of such a snapshot, and sends what is wrong with
-	// it and, last, what was read. NOT_FOUND: CHECKPOINT_NOT_FOUND, a checkpoint of a job that
-	// runs was given up for newer ones meanwhile.
+	// VerifySnapshot reads every file of such a snapshot, and sends each problem that it finds, followed by a summary. It
+	// fails with NOT_FOUND (CHECKPOINT_NOT_FOUND) if a running job has meanwhile replaced the checkpoint with newer ones.
 	VerifySnapshot(ctx context.Context, in *VerifySnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifySnapshotResponse], error)
-	// WriteSnapshot writes a savepoint that a job can begin from: of another snapshot, with
-	// changes, or of nothing but what is sent. Any node writes it; the directory must lie below
-	// one of the node's allowed roots. There is no savepoint before the answer, and none if
-	// the call fails.
+	// WriteSnapshot writes a savepoint that a job can start from, either by changing another snapshot or only from the
+	// data that is sent. Any node writes it; the directory must be below one of the node's allowed roots. The savepoint
+	// exists only once the call has succeeded.
 	WriteSnapshot(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[WriteSnapshotRequest, WriteSnapshotResponse], error)
 }
 
@@ -166,8 +162,8 @@ type StateService_WriteSnapshotClient = grpc.ClientStreamingClient[WriteSnapshot
 // All implementations must embed UnimplementedStateServiceServer
 // for forward compatibility.
 //
-// StateService reads state, for tools, and writes savepoints. It changes nothing of a job.
-// Operator state is read of checkpoints only: else it is in the operator's process.
+// StateService lets tools read state and write savepoints. It never changes a job. Operator state can be read only from
+// checkpoints, because the live copy is in the worker's process.
 type StateServiceServer interface {
 	// Get reads keys of one named state, live or of a completed checkpoint.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
@@ -177,23 +173,19 @@ type StateServiceServer interface {
 	// Query reads keys or a page of a keyed state, by default from the newest completed checkpoint. Keys are text and values are JSON.
 	// Any node answers. Clients with typed state use holdfast.simple.v1.QueryService instead.
 	Query(context.Context, *QueryRequest) (*QueryResponse, error)
-	// DescribeSnapshot tells what is in a checkpoint or savepoint that lies in a
-	// directory, without its job. This and the next two are answered by any node, from
-	// the storage; the directory must lie below one of the node's allowed roots.
-	// RESTORE_FAILED: there is none, or it is damaged. PATH_NOT_ALLOWED.
+	// DescribeSnapshot describes a checkpoint or savepoint in a directory; its job need not exist. Any node answers this
+	// call and the next two from the storage. The directory must be below one of the node's allowed roots, or the call
+	// fails with PATH_NOT_ALLOWED. It fails with RESTORE_FAILED if the snapshot is missing or damaged.
 	DescribeSnapshot(context.Context, *DescribeSnapshotRequest) (*DescribeSnapshotResponse, error)
-	// ReadSnapshot sends one state of such a snapshot, ordered by key group and key, so
-	// that two can be compared as they come. An error after some entries means that
-	// what follows could not be read.
+	// ReadSnapshot streams one state of such a snapshot, ordered by key group and key, so that two snapshots can be
+	// compared while they are read. An error after some entries means that the rest could not be read.
 	ReadSnapshot(*ReadSnapshotRequest, grpc.ServerStreamingServer[ReadSnapshotResponse]) error
-	// VerifySnapshot reads every file of such a snapshot, and sends what is wrong with
-	// it and, last, what was read. NOT_FOUND: CHECKPOINT_NOT_FOUND, a checkpoint of a job that
-	// runs was given up for newer ones meanwhile.
+	// VerifySnapshot reads every file of such a snapshot, and sends each problem that it finds, followed by a summary. It
+	// fails with NOT_FOUND (CHECKPOINT_NOT_FOUND) if a running job has meanwhile replaced the checkpoint with newer ones.
 	VerifySnapshot(*VerifySnapshotRequest, grpc.ServerStreamingServer[VerifySnapshotResponse]) error
-	// WriteSnapshot writes a savepoint that a job can begin from: of another snapshot, with
-	// changes, or of nothing but what is sent. Any node writes it; the directory must lie below
-	// one of the node's allowed roots. There is no savepoint before the answer, and none if
-	// the call fails.
+	// WriteSnapshot writes a savepoint that a job can start from, either by changing another snapshot or only from the
+	// data that is sent. Any node writes it; the directory must be below one of the node's allowed roots. The savepoint
+	// exists only once the call has succeeded.
 	WriteSnapshot(grpc.ClientStreamingServer[WriteSnapshotRequest, WriteSnapshotResponse]) error
 	mustEmbedUnimplementedStateServiceServer()
 }

@@ -32,7 +32,7 @@ type record struct {
 	headers            []*holdfastv1.OutputHeader
 }
 
-// builder collects the records of one partition. Its buffer is used again.
+// builder collects the records of one partition. Its buffer is reused.
 type builder struct {
 	records    []byte
 	count      int32
@@ -43,7 +43,7 @@ type builder struct {
 // size returns how large the batch is before compression.
 func (b *builder) size() int { return batchHeader + len(b.records) }
 
-// room returns an upper bound of what the record takes in the batch.
+// room returns an upper bound on the record's size in the batch.
 func (r *record) room() int {
 	n := 32 + len(r.key) + len(r.value)
 	for _, h := range r.headers {
@@ -91,7 +91,7 @@ func headersSize(all []*holdfastv1.OutputHeader) int {
 	return n
 }
 
-// nullable returns the length of what may be null.
+// nullable returns the length of b, or -1 if b is null.
 func nullable(b []byte) int64 {
 	if b == nil {
 		return -1
@@ -105,7 +105,7 @@ func varintSize(v int64) int {
 	return (bits.Len64(u|1) + 6) / 7
 }
 
-// batch is a finished one.
+// batch is an encoded record batch.
 type batch struct {
 	at      topicPartition
 	bytes   []byte
@@ -130,7 +130,7 @@ func (e *encoder) encode(to []byte, b *builder, pid int64, epoch int16, sequence
 	}
 	begin := len(to)
 	be := binary.BigEndian
-	to = be.AppendUint64(to, 0) // base offset: the broker's
+	to = be.AppendUint64(to, 0) // base offset: the broker sets it
 	to = be.AppendUint32(to, 0) // length, see below
 	to = be.AppendUint32(to, math.MaxUint32)
 	to = append(to, 2) // format
@@ -151,7 +151,7 @@ func (e *encoder) encode(to []byte, b *builder, pid int64, epoch int16, sequence
 	return to, nil
 }
 
-// nextSequence returns the sequence number behind a batch; they begin again behind the largest.
+// nextSequence returns the sequence number after a batch. The numbers wrap around after the largest one.
 func nextSequence(sequence, records int32) int32 {
 	return int32((uint32(sequence) + uint32(records)) & math.MaxInt32)
 }

@@ -2,7 +2,7 @@ package kafka
 
 import "sync"
 
-// buffers are used again once nobody has them in hand.
+// buffers holds pools of buffers that are no longer in use.
 type buffers struct{ pool, places sync.Pool }
 
 func (b *buffers) getPlaces() []place {
@@ -12,7 +12,7 @@ func (b *buffers) getPlaces() []place {
 	return nil
 }
 
-// release takes back what a batch has.
+// release returns the buffers of a batch to the pools.
 func (b *buffers) release(done batch) {
 	b.put(done.bytes)
 	if cap(done.places) > 0 {

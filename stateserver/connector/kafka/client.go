@@ -27,7 +27,7 @@ type Client struct {
 	hook     publish.Hook
 	fenced   func()
 	node     string
-	// throttled is until when brokers are sent nothing because of a quota, by their ids.
+	// throttled maps broker ids to the time until which a quota forbids sending to them.
 	throttled sync.Map
 }
 
@@ -40,8 +40,8 @@ func WithHook(h publish.Hook) Option { return func(c *Client) { c.hook = h } }
 // From sets the name of the publishing node, which appears in error messages.
 func From(node string) Option { return func(c *Client) { c.node = node } }
 
-// OnFenced calls f whenever a broker refuses a request because its epoch is over: another
-// publisher has a newer one (E8), or the transaction has expired. f may be called concurrently.
+// OnFenced calls f whenever a broker refuses a request because its epoch is outdated: another publisher has a newer one (E8), or
+// the transaction has expired. f may be called concurrently.
 func OnFenced(f func()) Option { return func(c *Client) { c.fenced = f } }
 
 // NewClient creates a client from a producer's properties, whose references to secrets must be resolved. It does not wait for a connection.
@@ -88,7 +88,7 @@ const (
 	keyTxnOffsetCommit = 28
 )
 
-// newest returns the versions without the implicit steps of KIP-890's second part.
+// newest returns the highest request versions to use. They exclude the implicit steps of KIP-890's second part.
 func newest() *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(keyProduce, 11)
@@ -102,8 +102,8 @@ func newest() *kversion.Versions {
 	return v
 }
 
-// oldest: before version 7 a broker does not know require-stable, and kgo would leave it
-// out; before version 3 of Produce there are no transactions.
+// oldest returns the lowest request versions to use. Before version 7 of OffsetFetch, a broker does not know require-stable, and
+// kgo would leave it out. Before version 3 of Produce, there are no transactions.
 func oldest() *kversion.Versions {
 	v := new(kversion.Versions)
 	v.SetMaxKeyVersion(keyProduce, 3)
@@ -111,8 +111,8 @@ func oldest() *kversion.Versions {
 	return v
 }
 
-// send sends a request once to a broker. After an error nobody knows whether it was
-// executed. What a quota makes it wait before it is sent does not count.
+// send sends a request to a broker once. After an error, it is unknown whether the request was executed. Waiting for a quota does
+// not count towards the request's timeout.
 func (c *Client) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	limit := c.settings.RequestTimeout
 	if req.Key() == keyOffsetFetch {
@@ -140,7 +140,7 @@ func (c *Client) at(ctx context.Context, p crashpoint.Point) error {
 	return publish.At(publish.WithHook(ctx, c.hook), p)
 }
 
-// writes hears of what is written: the crash point between a commit and its answer, and quotas.
+// writes is a kgo hook that observes written requests, for quotas and for the crash point between a commit and its answer.
 type writes struct{ c *Client }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle.

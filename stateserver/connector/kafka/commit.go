@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// errSmaller: a batch was too large, and the next ones are smaller.
+// errSmaller means that a batch was too large, and that the next batches will be smaller.
 var errSmaller = errors.New("a batch was larger than its topic accepts")
 
 // publish puts units and their marker into the topics (E7).
@@ -35,10 +35,10 @@ func (p *target) publish(ctx context.Context, producer *producer, next publish.M
 	return nil
 }
 
-// mostTogether is how many units are in one transaction.
+// mostTogether is the maximum number of units in one transaction.
 const mostTogether = 1024
 
-// judge learns from a transaction that failed, and ends it.
+// judge ends a failed transaction, and adapts the next attempt to the cause of the failure.
 func (p *target) judge(ctx context.Context, producer *producer, out *publish.Output, err error) error {
 	if errors.Is(err, publish.ErrKilled) {
 		return err
@@ -60,18 +60,18 @@ func (p *target) judge(ctx context.Context, producer *producer, out *publish.Out
 	return err
 }
 
-// divide makes batches smaller: as small as the topic takes them, where it says, else half of what they were. Those of one
-// record name the one that is refused.
+// divide lowers the batch size to the topic's limit if that is known, and otherwise halves it. A batch of one record identifies the
+// refused record.
 func (p *target) divide(ctx context.Context, refused *refusedError) {
 	were := min(p.limit, p.c.settings.maxRequest, refused.size)
 	p.limit = max(were/2, 1)
-	// Batches that were no larger than the topic's bound are halved all the same: compression has added to them.
+	// Halve even batches that were within the topic's limit, because compression has made them larger.
 	if most, err := strconv.Atoi(p.c.settingOf(ctx, refused.topic, "max.message.bytes")); err == nil && tooLarge(refused) && most < were {
 		p.limit = max(most, 1)
 	}
 }
 
-// mark writes a marker alone.
+// mark writes a marker without any records.
 func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker) error {
 	if err := producer.writeMarker(ctx, p.topics[0], m); err != nil {
 		producer.abort(ctx)
@@ -116,13 +116,13 @@ func (p *target) produce(ctx context.Context, producer *producer, output *publis
 		err = marker() // not under out.ctx: what was sent is answered before the transaction is aborted
 	}
 	if sent := out.wait(); sent != nil {
-		return sent // it is why the rest could not be sent
+		return sent // this error explains why the rest could not be sent
 	}
 	return err
 }
 
-// transact runs the one transaction of units: their records, and the marker, which is sent while the last records are in flight. It returns
-// nil when the commit is answered.
+// transact publishes units in one transaction: their records, and the marker, which is sent while the last records are in flight.
+// It returns nil once the commit is confirmed.
 func (p *target) transact(ctx context.Context, producer *producer, next publish.Marker, out *publish.Output) error {
 	write := func() error { return producer.writeMarker(ctx, p.topics[0], next) }
 	if err := p.produce(ctx, producer, out, write); err != nil {

@@ -23,25 +23,23 @@ const (
 type coordinators struct {
 	c     *Client
 	id    string
-	nodes [2]int32 // by type; meaningful where known
+	nodes [2]int32 // by coordinator type; valid only if known
 	known [2]bool
 }
 
-// sleeping is how long a broker that is named as the coordinator of a group may refuse to read
-// its offsets before it is taken for one that sleeps: see wake.
+// sleeping is how long a group's coordinator may refuse to read offsets before it is considered stuck: see wake.
 const sleeping = time.Second
 
-// sleepingAnswer is how long such a broker may take to say so: its offsets.commit.timeout.ms, which is
-// 5 s where nobody has changed it.
+// sleepingAnswer is how long a stuck coordinator may take to refuse. It waits for its offsets.commit.timeout.ms, which is 5 s by
+// default.
 const sleepingAnswer = 7 * time.Second
 
-// request sends a request to a coordinator. It is repeated while the broker says that it
-// was not executed, for at most the time of one request, and never else: see E11. code
-// finds the error of an answer.
+// request sends a request to a coordinator. It retries only while the broker says that the request was not executed, and for at
+// most one request timeout (rule E11). code extracts the error code from an answer.
 func (k *coordinators) request(ctx context.Context, typ int8, req kmsg.Request, code func(kmsg.Response) int16) (kmsg.Response, error) {
 	step := kmsg.NameForKey(req.Key())
 	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)
-	var refused time.Time // since when it is said to be elsewhere; zero: it is not
+	var refused time.Time // when the broker first denied being the coordinator, or zero
 	for began := time.Now(); ; {
 		asked := time.Now()
 		resp, err := k.once(ctx, typ, req)
@@ -102,12 +100,12 @@ func (k *coordinators) find(ctx context.Context, typ int8) (int32, error) {
 	return resp.NodeID, nil
 }
 
-// elsewhere: the coordinator has to be looked for again.
+// elsewhere reports whether an error means that the coordinator must be looked up again.
 func elsewhere(err error) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable)
 }
 
-// notExecuted reports whether a broker has answered, and that it did nothing.
+// notExecuted reports whether a broker has answered that it did not execute the request.
 func notExecuted(err error) bool {
 	return elsewhere(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.ConcurrentTransactions)
 }

@@ -29,7 +29,7 @@ func formatOf(spec connector.Spec) (*messageformat.Sink, error) {
 type rowEncoder struct {
 	format *messageformat.Sink
 	env    *connector.Env
-	topics int // without the topic of dead letters, which has this index
+	topics int // the number of regular topics, which is also the index of the dead-letter topic
 
 	encoder *messageformat.Encoder // nil until the schemas are fetched
 	ids     string

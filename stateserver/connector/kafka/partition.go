@@ -13,11 +13,11 @@ type partitioner struct {
 	topic   string
 	placing kafkaconf.Placing
 	nodes   []int32
-	sticky  int32 // of records that may go anywhere; -1: none is chosen
+	sticky  int32 // the partition for records without a key; -1 if none is chosen
 }
 
-// partition returns where a record goes: explicit unless that is negative, by its key, or
-// where the other ones go that may go anywhere.
+// partition returns the partition of a record: explicit if that is not negative, otherwise by its key, and for records without a
+// key the sticky partition.
 func (p *partitioner) partition(key []byte, null bool, explicit int32) (int32, error) {
 	if explicit >= 0 {
 		if int(explicit) >= len(p.nodes) {
@@ -41,7 +41,7 @@ func (p *partitioner) partition(key []byte, null bool, explicit int32) (int32, e
 	return p.sticky, nil
 }
 
-// stick chooses a partition by chance, one that somebody leads if there is any.
+// stick chooses a random sticky partition, preferring one that has a leader.
 func (p *partitioner) stick() {
 	p.sticky = rand.Int32N(int32(len(p.nodes)))
 	for range p.nodes {
@@ -52,7 +52,7 @@ func (p *partitioner) stick() {
 	}
 }
 
-// partitionError is a partition that the topic does not have.
+// partitionError reports a partition that the topic does not have.
 type partitionError struct {
 	topic     string
 	partition int32

@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// stepError is a request that failed: which, for which sink id and topic.
+// stepError describes a failed request, with its sink id and topic.
 type stepError struct {
 	step, id, topic string
-	detail          string // what a broker says besides
+	detail          string // further details from the broker
 	err             error
 }
 
@@ -60,7 +60,7 @@ func (c *Client) explain(id string, err error) *publish.Problem {
 	e.Message = unusable(err)
 	if e.Message != "" {
 		if topic := missingTopic(err); topic != "" {
-			e.Metadata["missing_topic"] = topic // by which a new version of the program may correct it
+			e.Metadata["missing_topic"] = topic // lets a new version of the program correct the topic
 		}
 		e.Transient = young(err)
 		return e
@@ -77,10 +77,10 @@ func (c *Client) explain(id string, err error) *publish.Problem {
 	return e
 }
 
-// olderThanNeeded is what kgo says, in words alone, where a broker does not have the least version of a request.
+// olderThanNeeded is part of kgo's error text for a broker that lacks the minimum version of a request. That error has no type.
 const olderThanNeeded = "below the user defined min"
 
-// forbidden names the right that is missing.
+// forbidden names the missing permission.
 func forbidden(id string, err error) string {
 	var step *stepError
 	errors.As(err, &step)
@@ -104,7 +104,7 @@ func forbidden(id string, err error) string {
 	return ""
 }
 
-// unusable names what else a person has to mend.
+// unusable describes any other problem that the user has to fix.
 func unusable(err error) string {
 	var step *stepError
 	var partition *partitionError
@@ -127,7 +127,7 @@ func unusable(err error) string {
 	return ""
 }
 
-// missingTopic returns the topic that is not there, if that is what is wrong.
+// missingTopic returns the topic that does not exist, if that is the cause of the error.
 func missingTopic(err error) string {
 	var step *stepError
 	if young(err) && errors.As(err, &step) {

@@ -16,21 +16,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// windowsOnTheirWay is how many windows may wait for answers while the next is filled.
+// windowsOnTheirWay is how many windows may be in flight while the next one is filled.
 const windowsOnTheirWay = 2
 
-// outlet sends batches: one goroutine a broker, one request of it at a time, in the order
-// in which they came. The first error ends all of it.
+// outlet sends batches in order, with one goroutine and one request at a time for each broker. The first error stops all sending.
 type outlet struct {
 	p      *producer
 	topics []string
 	ctx    context.Context // ends with the first error
 	group  *errgroup.Group
 	queues map[int32]chan *delivery
-	slots  chan struct{} // one for each window on its way
+	slots  chan struct{} // one for each window in flight
 }
 
-// delivery is what one broker gets of a window.
+// delivery is the part of a window that goes to one broker.
 type delivery struct {
 	requests [][]batch
 	done     func()
@@ -42,7 +41,7 @@ func newOutlet(ctx context.Context, p *producer, topics []string) *outlet {
 	return o
 }
 
-// send hands a window on; it waits while too many are on their way.
+// send queues a window for sending. It blocks while too many windows are in flight.
 func (o *outlet) send(batches []batch, leader func(topicPartition) int32) error {
 	by := map[int32][]batch{}
 	for _, b := range batches {
@@ -71,8 +70,8 @@ func (o *outlet) send(batches []batch, leader func(topicPartition) int32) error 
 	return nil
 }
 
-// requests cuts batches into requests. A partition has one batch in each, and those of one
-// partition stay in order.
+// requests groups batches into requests. Each request has at most one batch for each partition, and the batches of a partition stay
+// in order.
 func requests(all []batch, most int) [][]batch {
 	var out [][]batch
 	for len(all) > 0 {
@@ -81,7 +80,7 @@ func requests(all []batch, most int) [][]batch {
 		size := 0
 		for _, b := range all {
 			if seen[b.at] || len(one) > 0 && size+len(b.bytes) > most {
-				seen[b.at] = true // what follows of it waits, too
+				seen[b.at] = true // later batches of the partition wait too
 				rest = append(rest, b)
 				continue
 			}
@@ -136,7 +135,7 @@ func (o *outlet) deliver(node int32, d *delivery) error {
 	return nil
 }
 
-// produce sends batches to a broker, and those again that it did not take.
+// produce sends batches to a broker, and resends those that it did not accept.
 func (o *outlet) produce(node int32, batches []batch) error {
 	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)
 	for began := time.Now(); ; {
@@ -156,12 +155,11 @@ func (o *outlet) produce(node int32, batches []batch) error {
 	}
 }
 
-// request sends batches once. left are those that the broker has not written, for now; why is the
-// error of one of them.
+// request sends batches once. left lists the batches that the broker has temporarily refused, and why is the error of one of them.
 //
-// NOT_ENOUGH_REPLICAS comes before anything is written. With that a broker also refuses records of a transaction
-// of which it could not ask the coordinator. One of Kafka 4 asks one question at a time for a transaction, and lets the
-// first one fail when a second comes: that of the marker, which is sent beside the records.
+// NOT_ENOUGH_REPLICAS is returned before anything is written. A broker also returns it for a transaction that it could not verify
+// with the coordinator. Kafka 4 verifies one request at a time for each transaction, and fails the first when a second arrives,
+// such as the marker that is sent alongside the records.
 func (o *outlet) request(node int32, batches []batch) (left []batch, why, err error) {
 	resp, err := o.p.c.send(o.ctx, node, o.requestOf(batches))
 	o.p.answer(err)
@@ -210,7 +208,7 @@ func (o *outlet) requestOf(batches []batch) *kmsg.ProduceRequest {
 	return req
 }
 
-// refused names the batch that a broker did not take.
+// refused returns the error for a batch that a broker did not accept.
 func (o *outlet) refused(topic string, part kmsg.ProduceResponseTopicPartition, batches []batch, err error) error {
 	step := &stepError{step: "Produce", id: o.p.id, topic: topic, err: err}
 	if part.ErrorMessage != nil {

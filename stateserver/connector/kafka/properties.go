@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 )
 
-// settings are the properties of a producer that mean something here.
+// settings holds the producer properties that this connector uses.
 type settings struct {
 	kafkaconf.Connection
 	codec              kgo.CompressionCodec
@@ -29,8 +29,7 @@ func defaultSettings() settings {
 	}
 }
 
-// table has the names that are understood: those of Kafka's Java producer, and those of
-// librdkafka where they differ.
+// table lists the supported property names: those of Kafka's Java producer, and librdkafka's where they differ.
 func (s *settings) table() kafkaconf.Table {
 	t := kafkaconf.Table{
 		Client: "producer", Reader: "the host", Brokers: "the brokers that the output goes to",
@@ -54,11 +53,10 @@ func (s *settings) table() kafkaconf.Table {
 	return t
 }
 
-// leastRequest is what a request needs to have something in it.
+// leastRequest is the smallest request size that leaves room for records.
 const leastRequest = 2 * requestRoom
 
-// refused are names of which somebody may think that they would work, with what to write
-// instead.
+// refused maps unsupported properties that users might expect to work to advice on what to write instead.
 var refused = with(kafkaconf.JavaOnly, map[string]string{
 	"transactional.id":        "it is the id of the sink, which the cluster chooses",
 	"transactional.id.prefix": "it is the id of the sink, which the cluster chooses",
@@ -74,23 +72,24 @@ func with(a, b map[string]string) map[string]string {
 	return out
 }
 
-// tunes are properties beside those of [kafkaconf.TuningOnly] that a unit has no use for: it is sent as a whole, and again
-// until it is published.
+// tunes lists properties, in addition to [kafkaconf.TuningOnly], that have no effect here, because a unit is sent as a whole and
+// retried until it is published.
 var tunes = []string{
 	"batch.size", "retries", "message.send.max.retries", "delivery.timeout.ms", "message.timeout.ms",
 	"max.in.flight", "max.in.flight.requests.per.connection", "queue.buffering.max.ms", "queue.buffering.max.messages", "queue.buffering.max.kbytes",
 	"socket.timeout.ms", "client.dns.lookup", "broker.address.family", "api.version.request", "enable.metrics.push", "compression.level",
 }
 
-// ignored reports whether a property only tunes what is not tuned here. What earlier releases took stays where it is, so that their
-// jobs have the specification that they had.
+// ignored reports whether a property only tunes behaviour that this connector lacks. Properties that earlier releases accepted are
+// kept, so that existing jobs keep their specification.
 func ignored(name, value string) bool {
 	s := defaultSettings()
 	known := s.table().Setters[name] != nil
 	return name == "linger.ms" && value != "0" || !known && (kafkaconf.TuningOnly(name) || slices.Contains(tunes, name))
 }
 
-// files are properties that name a file of the program, by what has its text. No host reads one.
+// files maps properties that name a file of the program to the properties that take the file's content. Hosts never read such
+// files.
 var files = map[string]string{
 	"ssl.ca.location": "ssl.ca.pem", "ssl.certificate.location": "ssl.certificate.pem", "ssl.key.location": "ssl.key.pem",
 	"ssl.truststore.location": "ssl.truststore.certificates", "ssl.keystore.location": "ssl.keystore.certificate.chain and ssl.keystore.key",

@@ -15,19 +15,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// place names a record: its checkpoint, and its number in the output of that, from 1.
+// place identifies a record by its checkpoint and its number in that checkpoint's output, from 1.
 type place struct{ unit, record uint64 }
 
-// refusedError is a batch that its topic does not take because of what is in it.
+// refusedError reports a batch that its topic refuses because of its content.
 type refusedError struct {
 	topic string
 	at    topicPartition
-	// records are those that the broker names, or the only one of the batch; none: it is not
-	// known which of several.
+	// records lists the records that the broker named, or the only record of the batch. It is empty if the culprit is unknown.
 	records []place
 	size    int // of the batch, in bytes
-	// timestamp is that of the first of records, where that was looked up, and setting what the
-	// topic has of the property that refuses it: "" where it may not be asked for.
+	// timestamp is the timestamp of the first of those records, if it was looked up. setting is the topic's value of the property
+	// that refuses the record, or "" if the sink may not read it.
 	timestamp     int64
 	name, setting string
 	err           error
@@ -36,7 +35,7 @@ type refusedError struct {
 func (e *refusedError) Error() string { return e.err.Error() }
 func (e *refusedError) Unwrap() error { return e.err }
 
-// refusesContent reports whether a broker looked into a batch, and will never take it as it is.
+// refusesContent reports whether a broker has permanently refused a batch because of its content.
 func refusesContent(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) || errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord)
 }
@@ -59,7 +58,7 @@ func refusedBatch(topic string, b batch, named []kmsg.ProduceResponseTopicPartit
 	return e
 }
 
-// message says what a person can do about it.
+// message describes the refusal, and what the user can do about it.
 func (e *refusedError) message() string {
 	r := e.records[0]
 	text := fmt.Sprintf("the topic %q does not take record %d of the output of checkpoint %d, for partition %d", e.topic, r.record, r.unit, e.at.partition)
@@ -81,21 +80,21 @@ func (e *refusedError) message() string {
 	return text + fmt.Sprintf("; or give it up: `holdfast sink discard JOB SINK --record %d`", r.record)
 }
 
-// metadata is for commands that act on the problem.
+// metadata adds the details that commands need to act on the problem.
 func (e *refusedError) metadata(to map[string]string) {
 	r := e.records[0]
 	to["checkpoint"], to["record"] = strconv.FormatUint(r.unit, 10), strconv.FormatUint(r.record, 10)
 	to["topic"], to["partition"] = e.topic, strconv.Itoa(int(e.at.partition))
 }
 
-// complete looks up what a person needs to know of a refused record.
+// complete looks up the details that the user needs about a refused record.
 func (p *target) complete(ctx context.Context, out *publish.Output, e *refusedError) {
 	names := []string{"max.message.bytes"}
 	if errors.Is(e.err, kerr.InvalidTimestamp) {
 		if r, err := p.find(ctx, out, e.records[0]); err == nil {
 			e.timestamp = r.timestamp
 		}
-		names = []string{"message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"} // the second until Kafka 3.6
+		names = []string{"message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"} // the second name was used until Kafka 3.6
 		if time.UnixMilli(e.timestamp).After(time.Now()) {
 			names[0] = "message.timestamp.after.max.ms"
 		}
@@ -109,7 +108,7 @@ func (p *target) complete(ctx context.Context, out *publish.Output, e *refusedEr
 	}
 }
 
-// settingOf returns a property of a topic; "" where there is none, or where the principal may not ask.
+// settingOf returns a configuration value of a topic, or "" if it is not set or the principal may not read it.
 func (c *Client) settingOf(ctx context.Context, topic, name string) string {
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, []string{name}
@@ -151,11 +150,11 @@ func (p *target) find(ctx context.Context, out *publish.Output, at place) (r rec
 	return r, nil
 }
 
-// errTaken: a record that was refused before is taken now, so the units can be published.
+// errTaken means that a previously refused record is now accepted, so the units can be published.
 var errTaken = errors.New("a record that was refused before has now been accepted")
 
-// tryRefused sends the record alone that was refused last: what comes before it is not written again and again only to be
-// aborted with it. If it is taken the transaction is aborted all the same, and the next one has everything.
+// tryRefused sends only the record that was last refused, so that the records before it are not repeatedly written and aborted. The
+// transaction is aborted even if the record is accepted; the next transaction then publishes everything.
 func (p *target) tryRefused(ctx context.Context, producer *producer, output *publish.Output) error {
 	r, err := p.find(ctx, output, p.refused.records[0])
 	if err != nil {

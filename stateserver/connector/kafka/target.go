@@ -10,11 +10,11 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// togetherBytes is how much may be in one transaction with other units. Nearly all that a small unit costs is its transaction, so this lets a
-// publisher catch up (E7).
+// togetherBytes limits the size of units that share one transaction. The transaction is nearly the whole cost of a small unit, so
+// sharing lets a publisher catch up (E7).
 const togetherBytes = 4 << 20
 
-// requestRoom is what a request has beside its batches, roughly.
+// requestRoom is the approximate size of a request without its batches.
 const requestRoom = 512
 
 // target publishes one sink id to Kafka.

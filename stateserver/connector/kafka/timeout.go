@@ -10,20 +10,20 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// timeout is the time-out of the transactions of one publisher. It doubles when one was too
-// slow, up to the bound of the brokers, which is found by halving.
+// timeout is the transaction timeout of one publisher. It doubles after a transaction was too slow, up to the brokers' maximum,
+// which it finds by bisection.
 type timeout struct {
 	now time.Duration
-	// refused is the shortest that the brokers did not take; 0: none.
+	// refused is the shortest timeout that the brokers have refused, or 0.
 	refused time.Duration
-	// taken is the longest that they did.
+	// taken is the longest timeout that the brokers have accepted.
 	taken time.Duration
 }
 
-// finest is how near to the brokers' bound is near enough.
+// finest is the precision to which the brokers' maximum is searched.
 const finest = time.Second
 
-// tooSlowError is a unit for which the longest transaction is too short.
+// tooSlowError reports a unit that cannot be published within the longest allowed transaction.
 type tooSlowError struct {
 	unit    publish.Unit
 	timeout time.Duration
@@ -36,10 +36,10 @@ func (e *tooSlowError) Error() string {
 }
 func (e *tooSlowError) Unwrap() error { return e.err }
 
-// accepted notes that the brokers take the time-out.
+// accepted records that the brokers accept the current timeout.
 func (t *timeout) accepted() { t.taken = max(t.taken, t.now) }
 
-// invalid notes that they do not, and makes it shorter.
+// invalid records that the brokers refuse the current timeout, and shortens it.
 func (t *timeout) invalid() {
 	t.refused = t.now
 	if t.taken >= t.now {
@@ -51,8 +51,8 @@ func (t *timeout) invalid() {
 	}
 }
 
-// failed judges a transaction that began at some time and did not end well: one that was
-// over its time makes the next ones longer. False: it cannot be any longer.
+// failed handles a failed transaction that started at began. If it ran out of time, the timeout is raised. failed returns false if
+// the timeout is already at its maximum.
 func (t *timeout) failed(began time.Time, err error) bool {
 	if began.IsZero() || time.Since(began) < t.now || !ended(err) {
 		return true

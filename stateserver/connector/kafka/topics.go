@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// metadataAge is how long the partitions of a topic are believed (metadata.max.age.ms).
+// metadataAge is how long the partitions of a topic are cached (metadata.max.age.ms).
 const metadataAge = 5 * time.Minute
 
 // topicCache has the leaders of the partitions of topics.
@@ -22,20 +22,20 @@ type topicCache struct {
 	all map[string]leaders
 }
 
-// leaders are the brokers that lead the partitions of a topic, by their numbers.
+// leaders lists the leading broker of each partition of a topic.
 type leaders struct {
 	nodes []int32 // -1: nobody now
 	read  time.Time
-	may   int32 // the bits of the operations that the principal may do
+	may   int32 // bit mask of the operations that the principal may perform
 }
 
-// allows reports whether the principal may do something to the topic. A broker that does not
-// say is believed to allow it, and refuses later.
+// allows reports whether the principal may perform an operation on the topic. If the broker does not say, it returns true, and the
+// broker refuses later.
 func (l leaders) allows(op kmsg.ACLOperation) bool {
 	return l.may == math.MinInt32 || l.may&(1<<op) != 0
 }
 
-// tryTopics looks for the topics and for the rights that a unit will need (KIP-430).
+// tryTopics checks that the topics exist and that the sink has the permissions it will need (KIP-430).
 func (c *Client) tryTopics(ctx context.Context, topics []string) error {
 	all, err := c.leadersOf(ctx, topics)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *Client) tryTopics(ctx context.Context, topics []string) error {
 	return nil
 }
 
-// leadersOf looks up topics. They are asked for anew if one is not known or is too old.
+// leadersOf returns the partition leaders of topics. It fetches them again if any topic is missing from the cache or has expired.
 func (c *Client) leadersOf(ctx context.Context, topics []string) ([]leaders, error) {
 	if out := c.topics.get(topics); out != nil {
 		return out, nil
@@ -123,7 +123,7 @@ func (t *topicCache) put(found map[string]leaders) {
 	}
 }
 
-// forget makes the next look-up ask.
+// forget removes topics from the cache.
 func (t *topicCache) forget(topics []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

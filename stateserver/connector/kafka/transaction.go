@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// errUnstable: an offset of the group belongs to a transaction that is not finished.
+// errUnstable means that an offset of the group belongs to an unfinished transaction.
 var errUnstable = errors.New("the marker belongs to a transaction that is not finished")
 
 // producer is one epoch of a sink id, with at most one transaction.
@@ -24,13 +24,13 @@ type producer struct {
 	pid     int64
 	epoch   int16
 	timeout time.Duration
-	// began is when the transaction may have begun; zero: it has not.
+	// began is the earliest time at which the transaction may have begun, or zero if it has not.
 	began time.Time
-	// ended: it was committed, or its commit was sent.
+	// ended is set once the commit has been sent.
 	ended bool
-	// unanswered: a request that writes in the transaction may still be on its way.
+	// unanswered is set while a write of the transaction may still be in flight.
 	unanswered atomic.Bool
-	// sequences are the next ones by partition.
+	// sequences holds the next sequence number of each partition.
 	sequences map[topicPartition]int32
 	added     map[topicPartition]bool
 }
@@ -40,8 +40,8 @@ type topicPartition struct {
 	partition int32
 }
 
-// initProducer takes a new epoch (E8). It waits until what an earlier one has decided is
-// finished, and aborts what that has not.
+// initProducer takes a new epoch (E8). It waits for a transaction that an earlier epoch has decided to finish, and aborts an
+// undecided one.
 func (k *coordinators) initProducer(ctx context.Context, timeout time.Duration) (*producer, error) {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &k.id
@@ -60,8 +60,8 @@ func (k *coordinators) initProducer(ctx context.Context, timeout time.Duration) 
 	}, nil
 }
 
-// readMarker reads the offset that the group has committed. One whose transaction is decided
-// and not finished is an error, and not read as if it had not been committed (E9).
+// readMarker reads the offset that the group has committed. If the offset's transaction is decided but unfinished, it returns an
+// error instead of the older offset (E9).
 func (k *coordinators) readMarker(ctx context.Context, topic string) (publish.Found, error) {
 	t := kmsg.NewOffsetFetchRequestTopic()
 	t.Topic, t.Partitions = topic, []int32{0}
@@ -71,7 +71,7 @@ func (k *coordinators) readMarker(ctx context.Context, topic string) (publish.Fo
 		return r.(*kmsg.OffsetFetchResponse).ErrorCode
 	})
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		return publish.Found{}, nil // some brokers say so where others answer without an offset
+		return publish.Found{}, nil // some brokers return this error where others return no offset
 	}
 	if err != nil {
 		return publish.Found{}, inTopic(err, topic)
@@ -100,8 +100,8 @@ func (k *coordinators) readMarker(ctx context.Context, topic string) (publish.Fo
 	return publish.Found{Marker: &m}, nil
 }
 
-// newestMarker returns the one that counts where a sink has had several first topics: that of the last transaction, whichever
-// topic was the first one then.
+// newestMarker returns the valid marker of a sink that has had several first topics: the marker of the most recent transaction, on
+// whichever topic it is.
 func (p *target) newestMarker(ctx context.Context, s publish.Sequence) (newest publish.Found, err error) {
 	for _, topic := range append([]string{p.topics[0]}, s.MarkerTopics...) {
 		f, err := p.readMarker(ctx, topic)
@@ -115,7 +115,7 @@ func (p *target) newestMarker(ctx context.Context, s publish.Sequence) (newest p
 	return newest, nil
 }
 
-// begin notes when the time of the transaction began to run, at the latest.
+// begin records the start of the transaction, from which its timeout runs.
 func (p *producer) begin() {
 	if p.began.IsZero() {
 		p.began = time.Now()
@@ -151,8 +151,8 @@ func (p *producer) addPartitions(ctx context.Context, topics []string, parts []t
 	return nil
 }
 
-// worst returns the error that says why partitions were not added: OPERATION_NOT_ATTEMPTED
-// only says that another one has such an error.
+// worst returns the error that explains why partitions were not added. It skips OPERATION_NOT_ATTEMPTED, which only means that
+// another partition failed.
 func worst(r *kmsg.AddPartitionsToTxnResponse) (topic string, code int16) {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -175,13 +175,12 @@ func (p *producer) addGroup(ctx context.Context) error {
 	return err
 }
 
-// wake begins a transaction that has the group in it and nothing else. The next epoch aborts it,
-// and the mark of that is written to the partition where the offsets of the group are.
+// wake begins a transaction that contains only the group. The next epoch aborts it, which writes an abort marker to the partition
+// that stores the group's offsets.
 //
-// That wakes a coordinator which sleeps. One of Kafka 4 that was elected a moment ago may miss that
-// what it has loaded is replicated. It then keeps everyone who insists on stable offsets waiting,
-// and after offsets.commit.timeout.ms tells them NOT_COORDINATOR, until something is written there:
-// see DESIGN.md.
+// That write unblocks a stuck coordinator. A newly elected Kafka 4 coordinator may fail to notice that the data it has loaded is
+// replicated. Until something is written to its partition, it makes requests for stable offsets wait for offsets.commit.timeout.ms
+// and then answers NOT_COORDINATOR: see DESIGN.md.
 func (p *producer) wake(ctx context.Context) error { return p.addGroup(ctx) }
 
 // writeMarker puts the marker into the transaction.
@@ -215,15 +214,15 @@ func (p *producer) answer(err error) {
 	}
 }
 
-// commit ends the transaction. Whatever the error is, it may be committed.
+// commit commits the transaction. After any error, the transaction may still have been committed.
 func (p *producer) commit(ctx context.Context) error {
 	p.ended = true
 	return p.end(ctx, true)
 }
 
-// abort lets readers go on early, where it can. The next epoch aborts it in any case, and
-// fences what is still on its way: behind an abort under its own epoch that would be part of
-// the next transaction, with brokers that do not verify it (before KIP-890).
+// abort aborts the transaction if that is safe, so that readers can continue sooner. In any case the next epoch aborts it and
+// fences writes that are still in flight. After an abort in the same epoch, brokers that do not verify transactions (before
+// KIP-890) would add such writes to the next transaction.
 func (p *producer) abort(ctx context.Context) {
 	if p.began.IsZero() || p.ended || p.unanswered.Load() {
 		return
@@ -233,7 +232,7 @@ func (p *producer) abort(ctx context.Context) {
 	_ = p.end(ctx, false) // see above
 }
 
-// abortTimeout bounds how long an end waits for a broker that may be gone.
+// abortTimeout limits how long an abort waits for a broker that may be down.
 const abortTimeout = 2 * time.Second
 
 func (p *producer) end(ctx context.Context, commit bool) error {
@@ -245,10 +244,9 @@ func (p *producer) end(ctx context.Context, commit bool) error {
 	return err
 }
 
-// begin takes the epoch first, and then reads the marker (E8): what a zombie has committed
-// before the epoch was taken is in it, and afterwards it commits nothing.
-// A marker that is not stable ends the round: only a new epoch ends the transaction of a
-// zombie (E9).
+// begin takes the epoch first, and then reads the marker (E8). The marker therefore includes everything that a zombie has
+// committed, and the zombie can commit nothing more. An unstable marker ends the round, because only a new epoch ends a zombie's
+// transaction (E9).
 func (p *target) begin(ctx context.Context, s publish.Sequence) (*producer, publish.Found, error) {
 	producer, err := p.newProducer(ctx)
 	if err != nil {

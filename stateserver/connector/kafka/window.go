@@ -13,7 +13,7 @@ import (
 // the batches of many partitions.
 const windowBytes = 4 << 20
 
-// windowCopies is how many windows a commit holds: those on their way, and the open one before and after encoding.
+// windowCopies is how many windows a commit holds in memory: those in flight, and the open one before and after encoding.
 const windowCopies = windowsOnTheirWay + 2
 
 // window collects the records of a unit by partition, and hands them on as batches.
@@ -23,8 +23,7 @@ type window struct {
 	topics  []string
 	by      []partitioner
 	encoder *encoder
-	// builders are those of the partitions of a topic, by the topic, and are kept from window to
-	// window; order has those that have records.
+	// builders holds one builder for each topic and partition, reused across windows. order lists the builders that have records.
 	builders [][]builder
 	order    []topicPartition
 	bytes    int // in builders
@@ -35,7 +34,7 @@ type window struct {
 	most     int      // bytes of a window
 }
 
-// eachRecord takes a batch of output apart. r is used again.
+// eachRecord calls f for each record of an output batch. r is reused between calls.
 func eachRecord(b *holdfastv1.OutputBatch, f func(i int, r *record) error) error {
 	keys, values, headers := b.GetKeys(), b.GetValues(), b.GetHeaders()
 	var r record
@@ -83,7 +82,7 @@ func (w *window) add(ctx context.Context, b *holdfastv1.OutputBatch) error {
 	return w.flush(ctx)
 }
 
-// cut takes a value of a column from its bytes.
+// cut splits the next value off the bytes of a column.
 func cut(column []byte, length uint32) (value []byte, null bool, rest []byte) {
 	if length == 0 {
 		return nil, true, column
@@ -130,8 +129,7 @@ func (w *window) close(at topicPartition, b *builder) error {
 	return nil
 }
 
-// flush hands on everything that was collected. New partitions are made part of the
-// transaction first.
+// flush sends all collected records. It first adds new partitions to the transaction.
 func (w *window) flush(ctx context.Context) error {
 	for _, at := range w.order {
 		if err := w.close(at, &w.builders[at.topic][at.partition]); err != nil {

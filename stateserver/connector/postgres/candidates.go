@@ -10,7 +10,7 @@ import (
 // keyHash identifies a key of the user's table.
 type keyHash [16]byte
 
-// candidate is a provisional row. Of those that a key has and that are not withdrawn, the table has the latest.
+// candidate is a provisional row. The table holds the latest candidate of each key that has not been withdrawn.
 type candidate struct {
 	stamp.Row
 	hash       keyHash
@@ -57,10 +57,10 @@ func (s *candidates) remove(key keyHash, which func(*candidate) bool) {
 	}
 }
 
-// overwrite takes a final row, which no withdrawal must delete.
+// overwrite records a final row, which no withdrawal may delete.
 func (s *candidates) overwrite(key keyHash) { s.remove(key, func(*candidate) bool { return true }) }
 
-// offer takes a provisional row, and reports whether it is to be written.
+// offer records a provisional row, and reports whether it must be written.
 func (s *candidates) offer(c *candidate) bool {
 	if slices.ContainsFunc(s.byKey[c.hash], func(other *candidate) bool { return other.Origin == c.Origin && other.Version > c.Version }) {
 		return false
@@ -71,7 +71,7 @@ func (s *candidates) offer(c *candidate) bool {
 	return s.latest(c.hash) == c
 }
 
-// withdraw takes a withdrawal, and returns the rows that are to be written in the place of withdrawn ones.
+// withdraw applies a withdrawal, and returns the rows that must replace the withdrawn ones.
 func (s *candidates) withdraw(w stamp.Stamp) (written []*candidate) {
 	s.byOrigin[w.Origin] = slices.DeleteFunc(s.byOrigin[w.Origin], func(c *candidate) bool {
 		if c.Version > w.Version {

@@ -98,7 +98,7 @@ func (c config) explain(err error) error {
 	return &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.place(), cause), Transient: !lasting, Err: err}
 }
 
-// causeOf describes an error, and reports whether it needs a person. pgx has no types for some errors.
+// causeOf describes an error, and reports whether it needs the user's attention. pgx has no types for some errors.
 func causeOf(err error) (cause string, lasting bool) {
 	server, _ := errors.AsType[*pgconn.PgError](err)
 	unverified, _ := errors.AsType[*tls.CertificateVerificationError](err)

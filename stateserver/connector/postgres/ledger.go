@@ -75,7 +75,7 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, d *decoder, f
 	return l.settle(ctx, out, f)
 }
 
-// create makes sure that the table exists. A sink that may not create it continues without withdrawals, as it did before they existed.
+// create makes sure that the ledger table exists. A sink that may not create it continues without withdrawals.
 func (l *ledger) create(ctx context.Context) (exists bool, err error) {
 	db := l.to.db
 	if err := db.exec(ctx, "SAVEPOINT ledger"); err != nil {
@@ -223,7 +223,7 @@ func (l *ledger) store(ctx context.Context, known *candidates) error {
 		"SELECT $1, * FROM unnest($2, $3, $4, $5, $6, $7, $8, $9)", hashes, origins, versions, times, finals, withdrawn, keys, values).Err
 }
 
-// settle forgets the rows that are final, and deletes the withdrawn ones for which no replacement can be on its way any more.
+// settle forgets the rows that are final, and deletes the withdrawn rows for which no replacement can still be in flight.
 func (l *ledger) settle(ctx context.Context, out *publish.Output, f func(record) error) error {
 	last := out.Units[len(out.Units)-1]
 	final := int64(math.MinInt64)

@@ -61,7 +61,7 @@ func (s *statementSize) atMost(rows int) int {
 	return rows
 }
 
-// observe returns the error of a request with so many rows. After a timeout it halves the limit.
+// observe returns the error of a request with the given number of rows. After a timeout it halves the limit.
 func (s *statementSize) observe(rows int, err error) error {
 	if codeOf(err) == queryCanceled || errors.Is(err, context.DeadlineExceeded) {
 		*s = statementSize{limit: max(rows/2, 1)}

@@ -24,7 +24,7 @@ func typeOf(kind rows.Kind, modifier int) rows.Type {
 	t := rows.Type{Kind: kind}
 	switch kind {
 	case rows.Decimal:
-		// The server rounds to a negative scale, or one above the precision, by itself.
+		// The server itself rounds values if the scale is negative or above the precision.
 		if precision, scale := (modifier-modifierOffset)>>16, (modifier-modifierOffset)&0xffff; modifier >= 0 && scale <= min(precision, maxScale) {
 			t.Precision, t.Scale = precision, scale
 		}

@@ -26,7 +26,7 @@ type table struct {
 	generated []string
 	// rowSecurity is set if policies apply, which rules out COPY.
 	rowSecurity bool
-	// rules is set if rules rewrite statements, as in every view. COPY would pass them by.
+	// rules is set if rules rewrite statements, as in every view. COPY would bypass them.
 	rules bool
 }
 

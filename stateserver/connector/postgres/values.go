@@ -89,7 +89,7 @@ func textEncoder(conv *rows.Converter, limit int) encoder {
 	}
 }
 
-// limitedEncoder is for the types that the server cuts silently.
+// limitedEncoder is for the types whose values the server silently truncates.
 func limitedEncoder(text encoder, limit int) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		out, err := text(dst, v)

@@ -40,7 +40,7 @@ type writer struct {
 	// hasRuns is set while changes are written in several runs, whose small statements wait in unsent.
 	hasRuns bool
 	unsent  pipeline
-	// backlogs are those of the job's other sinks from before the first row was written.
+	// backlogs holds the backlogs of the job's other sinks, as they were before the first row was written.
 	backlogs []connector.Backlog
 	// onTrial gets the rows that fail while culprits are searched for. culprits has the reasons of the rows that are not to be written.
 	onTrial  func(r record, reason string) error

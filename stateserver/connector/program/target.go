@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// commitBytes bounds how much output comes again after a crash, unless one unit is larger.
+	// commitBytes limits how much output is delivered again after a crash, unless one unit is larger.
 	commitBytes = 1 << 20
 	// frameBits is the room for a unit's frames in a position.
 	frameBits = 22

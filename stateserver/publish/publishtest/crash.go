@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// ofPublishers returns the points that a publisher meets by itself.
+// ofPublishers returns the crash points that a publisher reaches by itself.
 func ofPublishers() []crashpoint.Point {
 	return []crashpoint.Point{
 		crashpoint.UnitCompleted, crashpoint.ProducerInitialized, crashpoint.MarkerRead, crashpoint.Producing,
@@ -17,8 +17,8 @@ func ofPublishers() []crashpoint.Point {
 	}
 }
 
-// crash lets a publisher die, or stand still, at a point. Another one takes over and gets
-// on; then the first one goes on, if it can, and more is completed.
+// crash kills or pauses a publisher at a point. Another publisher takes over and makes progress. Then the first one continues if it
+// can, and more units are completed.
 func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 	l := r.Log(t, 2)
 	first := l.Assign()
@@ -28,7 +28,7 @@ func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 		r.crashClosing(t, o, deaf)
 		return
 	case crashpoint.ProducerInitialized, crashpoint.MarkerRead, crashpoint.CommitSent:
-		o.Nth = 2 // behind those of the beginning
+		o.Nth = 2 // skip the hits for the initial marker
 	default:
 	}
 	l.Complete(t, Batch("a", 50, 20))

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// expired: the brokers end a transaction that was open for too long. The unit is published
-// by a longer one.
+// expired checks that a unit whose transaction the brokers end for taking too long is then published in a longer one.
 func (r Rig) expired(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -39,8 +38,8 @@ func (r Rig) expired(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// fight: two publishers that believe in themselves, and whom the log believes, fence each
-// other all the time. They get on, and nothing is there twice.
+// fight runs two publishers that the log both accepts, and that keep fencing each other. They must make progress, and publish
+// nothing twice.
 func (r Rig) fight(t *testing.T) {
 	t.Parallel()
 	long := 2 * time.Second

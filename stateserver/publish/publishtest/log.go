@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// Log plays the cluster's record of one sink id. It is safe for concurrent use.
+// Log simulates the cluster's record of one sink id. It is safe for concurrent use.
 type Log struct {
 	ID     string
 	Topics []string
@@ -92,7 +92,7 @@ func (l *Log) Pack() {
 	})
 }
 
-// Change changes the sequence by hand.
+// Change lets a test change the sequence directly.
 func (l *Log) Change(f func(s *publish.Sequence)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +166,7 @@ func (l *Log) Assign() *Assignment {
 	return &Assignment{log: l, token: l.token, view: l.s}
 }
 
-// errRuns is the answer to who closes a sink of a job that goes on.
+// errRuns is returned for an attempt to close a sink of a running job.
 var errRuns = errors.New("the job is RUNNING")
 
 // End ends the job.
@@ -177,7 +177,7 @@ func (l *Log) End() {
 	l.notify()
 }
 
-// Resolve records a person's decision whether output was published. The sink has no publisher until the next Assign.
+// Resolve records the user's decision whether output was published. The sink has no publisher until the next Assign.
 func (l *Log) Resolve(published bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,7 +190,7 @@ func (l *Log) Resolve(published bool) {
 	l.notify()
 }
 
-// Discard gives up records of a unit, counted from 1. The sink has no publisher until the next Assign.
+// Discard discards records of a unit, counted from 1. The sink has no publisher until the next Assign.
 func (l *Log) Discard(unit uint64, records ...uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -199,7 +199,7 @@ func (l *Log) Discard(unit uint64, records ...uint64) {
 	l.notify()
 }
 
-// errDeaf is what a publisher that is cut off is answered.
+// errDeaf is returned to a publisher that is cut off from the log.
 var errDeaf = errors.New("no leader is known now")
 
 // Assignment is a publish.Sink.
@@ -209,15 +209,15 @@ type Assignment struct {
 
 	mu   sync.Mutex
 	deaf bool
-	// lagging: Sequence is as old as the view, and Confirmed is not.
+	// While lagging is set, Sequence returns the stale view, but Confirmed does not.
 	lagging bool
-	// trusting: it counts as current, although it may not be.
+	// While trusting is set, the assignment counts as current even if it is not.
 	trusting bool
 	// muted is how many problems will not be recorded.
 	muted int
 	// BeforeConfirmed, if set, is called whenever the publisher asks the leader.
 	BeforeConfirmed func()
-	view            publish.Sequence // what a deaf one still believes
+	view            publish.Sequence // the stale sequence that a cut-off assignment sees
 }
 
 // MuteProblems lets the next n calls of Problem fail.
@@ -237,7 +237,7 @@ func (a *Assignment) Deafen(deaf bool) {
 	a.mu.Unlock()
 	a.log.mu.Lock()
 	defer a.log.mu.Unlock()
-	a.log.notify() // who hears again learns of what it has missed
+	a.log.notify() // a reconnected assignment learns what it has missed
 }
 
 // Lag freezes the result of Sequence until the leader is asked.
@@ -266,7 +266,7 @@ func (a *Assignment) state() (blind, trusting bool, view publish.Sequence) {
 	return a.deaf || a.lagging, a.trusting, a.view
 }
 
-// asked: who has asked the leader lags no longer.
+// asked ends the lag, because the leader was asked. It reports whether the assignment is cut off.
 func (a *Assignment) asked() (deaf bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

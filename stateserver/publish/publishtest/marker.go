@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// with runs a request of an administrator until it is answered without an error.
+// with repeats an admin request until it succeeds.
 func (r Rig) with(t testing.TB, what string, f func(context.Context, *kgo.Client) error) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(r.Servers, ",")...), kgo.MaxVersions(kversion.V3_9_0())) // topics by name
@@ -31,7 +31,7 @@ func (r Rig) with(t testing.TB, what string, f func(context.Context, *kgo.Client
 	await.Until(t, Patience, what, func() bool {
 		next := f(ctx, client)
 		if ctx.Err() == nil {
-			err = next // and not that the time is over
+			err = next // keep the real error, not the timeout
 		}
 		return next == nil
 	}, func() string { return fmt.Sprint(err) })
@@ -72,8 +72,8 @@ func (r Rig) commitOffset(t testing.TB, id, topic string, offset int64, metadata
 	})
 }
 
-// markerGone: the marker is deleted between a commit and its record (E13). Nobody can know
-// then, and a person's word counts.
+// markerGone deletes the marker between a commit and its record in the log (E13). The outcome is then unknown, and the user
+// decides.
 func (r Rig) markerGone(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -99,7 +99,7 @@ func (r Rig) markerGone(t *testing.T) {
 			}
 			l.Complete(t, Batch("b", 20, 20))
 			l.Resolve(c.published)
-			if c.published { // a unit that was completed behind the question is not answered with it
+			if c.published { // the answer does not cover a unit that completed after the question
 				l.Complete(t, Batch("c", 20, 20))
 			}
 			p := Start(t, r.Servers, l, l.Assign(), Order{})
@@ -114,8 +114,8 @@ func (r Rig) markerGone(t *testing.T) {
 	}
 }
 
-// markerGoneAndLagging: what this node has applied says that all is published, and the
-// leader knows better. Who is asked behind the epoch counts (E13).
+// markerGoneAndLagging has a stale node believe that everything is published. The leader's answer after the epoch was taken must
+// win (E13).
 func (r Rig) markerGoneAndLagging(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -146,13 +146,13 @@ func asks(l *Log) bool {
 	return strings.Contains(l.State().Problem.GetMessage(), "holdfast sink resolve")
 }
 
-// markersOfSubtasks: two subtasks of one operator have a marker each.
+// markersOfSubtasks checks that two subtasks of one operator have separate markers.
 func (r Rig) markersOfSubtasks(t *testing.T) {
 	t.Parallel()
 	a := r.Log(t, 2)
 	b := NewLog(strings.TrimSuffix(a.ID, "0")+"1", a.Topics...)
 	for round := range uint64(3) {
-		for _, l := range []*Log{a, b} { // by turns, so that each reads the marker behind the other
+		for _, l := range []*Log{a, b} { // alternate, so that each reads its marker after the other's commit
 			l.Complete(t, Batch(fmt.Sprint(l.ID, round), 10, 10))
 			p := Start(t, r.Servers, l, l.Assign(), Order{})
 			await.Until(t, Patience, "its publisher", func() bool { return l.State().Published > round || asks(l) })
@@ -165,7 +165,7 @@ func (r Rig) markersOfSubtasks(t *testing.T) {
 	checkOnce(t, r.Servers, [][]string{a.Values(t, 1, 3), b.Values(t, 1, 3)}, a.Topics...)
 }
 
-// foreignMarker: somebody else commits offsets of the group. It is not guessed about (E10).
+// foreignMarker has another client commit offsets to the group. The publisher must not guess what they mean (E10).
 func (r Rig) foreignMarker(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -184,8 +184,8 @@ func (r Rig) foreignMarker(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 2), l.Topics...)
 }
 
-// unstable: a zombie has a newer epoch, and stands still with the marker in its open
-// transaction, which the brokers would leave open for a quarter of an hour (E9).
+// unstable pauses a zombie that has a newer epoch and the marker in its open transaction, which the brokers would keep open for 15
+// minutes (E9).
 func (r Rig) unstable(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -206,8 +206,8 @@ func (r Rig) unstable(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// epochFirst: a zombie stands still when it has read the marker, while another one
-// publishes. If it had read it before it took its epoch, it would publish the same (E8).
+// epochFirst pauses a zombie after it has read the marker, while another publisher works. Had the zombie read the marker before
+// taking its epoch, it would publish the same units again (E8).
 func (r Rig) epochFirst(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)
@@ -225,8 +225,8 @@ func (r Rig) epochFirst(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// heirs: a restore takes the sinks over, and a fork that publishes the same; a second
-// heir finds them closed at its border.
+// heirs has a restore take over the sinks while a fork publishes the same units. A second restore finds the sinks closed at its
+// border.
 func (r Rig) heirs(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 2)

@@ -63,8 +63,8 @@ func (l *Log) AwaitProblem(t testing.TB, text string) {
 		func() string { return fmt.Sprint(l.Problems()) })
 }
 
-// CheckOnce fails unless readers of committed records see these values, each once, and in
-// each partition in their order. A commit that is answered may be seen a little later.
+// CheckOnce fails unless a reader of committed records sees each of the values exactly once, and in order within each partition. A
+// confirmed commit may become visible a little later.
 func CheckOnce(t testing.TB, servers string, want []string, topics ...string) {
 	t.Helper()
 	checkOnce(t, servers, [][]string{want}, topics...)
@@ -86,7 +86,7 @@ func checkOnce(t testing.TB, servers string, want [][]string, topics ...string) 
 	}
 }
 
-// some returns the first ones.
+// some returns the first three values.
 func some(all []string) []string { return all[:min(3, len(all))] }
 
 func compare(t testing.TB, servers string, want [][]string, topics ...string) (lost, twice, disorder []string) {

@@ -35,8 +35,8 @@ type Publisher struct {
 	nth    int
 	pauses bool
 	met    map[crashpoint.Point]int
-	there  chan struct{} // closed when the order was followed
-	goOn   chan struct{} // closed when a pause is over
+	there  chan struct{} // closed when the publisher has reached the point
+	goOn   chan struct{} // closed to end a pause
 }
 
 // Order says what a publisher does at a crash point: continue, die or pause.
@@ -100,7 +100,7 @@ func (p *Publisher) hook(ctx context.Context, at crashpoint.Point) error {
 		return nil
 	}
 	if !p.pauses {
-		p.cancel() // for the point that is no place in the publisher's own goroutine
+		p.cancel() // for the crash point that is outside the publisher's goroutine
 		close(p.there)
 		return errKilled
 	}

@@ -53,7 +53,7 @@ func Committed(t testing.TB, servers string, topics ...string) map[string][]*kgo
 			if r.Offset < end && !r.Attrs.IsControl() {
 				out[where] = append(out[where], r)
 			}
-			if r.Offset >= end-1 { // the last one is a record, or says how its transaction ended
+			if r.Offset >= end-1 { // the last offset holds a record or a transaction marker
 				delete(left, where)
 			}
 		})

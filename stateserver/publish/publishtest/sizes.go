@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// fields: everything of a record arrives as it was put out.
+// fields checks that every field of a record arrives unchanged.
 func (r Rig) fields(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 4, 1)
@@ -80,7 +80,7 @@ func same(a, b *kgo.Record) bool {
 	return true
 }
 
-// codecs: a reader understands each of them.
+// codecs checks that a consumer can read each compression codec.
 func (r Rig) codecs(t *testing.T) {
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 		t.Run(codec, func(t *testing.T) {
@@ -94,8 +94,7 @@ func (r Rig) codecs(t *testing.T) {
 	}
 }
 
-// large: units of many windows and partitions, that are read twice; the publisher dies
-// in the middle of one.
+// large publishes units that span many windows and partitions and are read twice. The publisher dies in the middle of one.
 func (r Rig) large(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 7, 2)
@@ -138,8 +137,8 @@ func (r Rig) Configure(t testing.TB, topic, name, value string) {
 	})
 }
 
-// batchTooLarge: batches become as small as the topic takes them. A record that is too
-// large is told, and goes when the topic takes it.
+// batchTooLarge checks that batches shrink to the topic's limit. An oversized record is reported, and is published once the topic
+// accepts it.
 func (r Rig) batchTooLarge(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 1)

@@ -12,7 +12,7 @@ import (
 // Rig is a Kafka to test with.
 type Rig struct {
 	Servers string
-	// Topic makes a topic with so many partitions.
+	// Topic creates a topic with the given number of partitions.
 	Topic func(t testing.TB, partitions int32) string
 }
 
@@ -57,7 +57,7 @@ func Run(t *testing.T, r Rig) {
 	})
 }
 
-// inOrder: units of several batches into several partitions and topics, and empty ones.
+// inOrder publishes empty units, and units of several batches, to several partitions and topics.
 func (r Rig) inOrder(t *testing.T) {
 	l := r.Log(t, 3, 1)
 	p := Start(t, r.Servers, l, l.Assign(), Order{})
@@ -76,8 +76,8 @@ func (r Rig) inOrder(t *testing.T) {
 	}
 }
 
-// backlog: what has waited goes in a few transactions; a unit that cannot be published is
-// told by name, and holds up nothing before it.
+// backlog checks that waiting units are published in few transactions. A unit that cannot be published is named, and does not delay
+// earlier units.
 func (r Rig) backlog(t *testing.T) {
 	l := r.Log(t, 3)
 	const units, damaged = 60, 40

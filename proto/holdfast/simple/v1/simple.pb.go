@@ -28,17 +28,17 @@ const (
 type Partitioning int32
 
 const (
-	// The one of the same index; REBALANCE where the parallelism differs.
+	// The subtask with the same index, or REBALANCE if the parallelism differs.
 	Partitioning_PARTITIONING_UNSPECIFIED Partitioning = 0
-	// The one that has the record's key.
+	// The subtask that owns the record's key.
 	Partitioning_PARTITIONING_BY_KEY Partitioning = 1
 	// Keyed, without moving: the source is partitioned by this key already.
 	Partitioning_PARTITIONING_CO_PARTITIONED Partitioning = 2
-	// One after the other.
+	// Each subtask in turn.
 	Partitioning_PARTITIONING_REBALANCE Partitioning = 3
 	// All.
 	Partitioning_PARTITIONING_BROADCAST Partitioning = 4
-	// The one that Records.partitions names, modulo their number.
+	// The subtask that Records.partitions names, modulo the number of subtasks.
 	Partitioning_PARTITIONING_CUSTOM Partitioning = 5
 )
 
@@ -100,8 +100,8 @@ const (
 	StateKind_STATE_KIND_MAP         StateKind = 3
 	StateKind_STATE_KIND_REDUCING    StateKind = 4
 	StateKind_STATE_KIND_AGGREGATING StateKind = 5
-	// Operator states: a list that is dealt out when the parallelism changes, one that every subtask gets whole, and a map
-	// that is the same in all.
+	// Operator states: a list that is redistributed when the parallelism changes, a list that every subtask gets in full,
+	// and a map that is equal in all subtasks.
 	StateKind_STATE_KIND_OPERATOR_LIST StateKind = 6
 	StateKind_STATE_KIND_UNION_LIST    StateKind = 7
 	StateKind_STATE_KIND_BROADCAST     StateKind = 8
@@ -354,11 +354,11 @@ type Operation int32
 
 const (
 	Operation_OPERATION_UNSPECIFIED Operation = 0
-	// The state is the value: of a list or map a whole one. Null clears a state of any kind.
+	// Replaces the state with the value, which is a whole list or map for those kinds. Null clears a state of any kind.
 	Operation_OPERATION_SET Operation = 1
-	// Of a list: the value is one more element.
+	// Appends the value to a list.
 	Operation_OPERATION_ADD Operation = 2
-	// Of a map: the map key has the value. Null removes the entry.
+	// Sets the entry of a map key to the value. Null removes the entry.
 	Operation_OPERATION_PUT Operation = 3
 )
 
@@ -461,7 +461,7 @@ func (TimerOperation) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{6}
 }
 
-// RunRequest is what the program says: a plan first, and then the others.
+// RunRequest is a message from the program. The first one is the plan.
 type RunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Message:
@@ -571,7 +571,7 @@ type RunRequest_Answer struct {
 }
 
 type RunRequest_Heartbeat struct {
-	// The echo of one of the node; its fields do not count.
+	// The echo of a heartbeat from the node. Its fields are ignored.
 	Heartbeat *Heartbeat `protobuf:"bytes,3,opt,name=heartbeat,proto3,oneof"`
 }
 
@@ -593,7 +593,7 @@ func (*RunRequest_Stop) isRunRequest_Message() {}
 
 func (*RunRequest_Report) isRunRequest_Message() {}
 
-// RunResponse is what the node says.
+// RunResponse is a message from the node.
 type RunResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Message:
@@ -743,13 +743,13 @@ func (*RunResponse_ReportWanted) isRunResponse_Message() {}
 // Heartbeat comes first on a stream, then every few seconds, and when one of its fields changes.
 type Heartbeat struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// After so long without a message either side gives the stream up.
+	// Either side abandons the stream after this long without a message.
 	TimeoutMs uint32 `protobuf:"varint,1,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	// The answer for readiness probes.
 	Ready bool `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
 	// For Plan.ticket of the next stream.
 	Ticket []byte `protobuf:"bytes,3,opt,name=ticket,proto3" json:"ticket,omitempty"`
-	// Of the nodes, for the next stream.
+	// The addresses of the nodes, for opening the next stream.
 	Addresses []string `protobuf:"bytes,4,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	// The name of the job while the process works for it. Empty before the submission, and while another release has the job (S25).
 	WorkingFor    string `protobuf:"bytes,5,opt,name=working_for,json=workingFor,proto3" json:"working_for,omitempty"`
@@ -822,7 +822,7 @@ func (x *Heartbeat) GetWorkingFor() string {
 	return ""
 }
 
-// Stop asks for an orderly end, as at SIGTERM. Calls go on until End. The job waits for another process.
+// Stop asks for an orderly shutdown, as on SIGTERM. Calls continue until End. The job then waits for another process.
 type Stop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -962,7 +962,7 @@ func (*ReportWanted) Descriptor() ([]byte, []int) {
 // Report has the times and metrics of the program's functions, and its new log lines (docs/simple-mode.md, "Reports").
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of all open instances.
+	// The reports of all open instances.
 	Functions     []*FunctionReport `protobuf:"bytes,1,rep,name=functions,proto3" json:"functions,omitempty"`
 	LogLines      []*Log            `protobuf:"bytes,2,rep,name=log_lines,json=logLines,proto3" json:"log_lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1018,9 +1018,9 @@ type FunctionReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Call.instance.
 	Instance uint32 `protobuf:"varint,1,opt,name=instance,proto3" json:"instance,omitempty"`
-	// For people, and for Call.peeks.
+	// The name that is shown to users, and used in Call.peeks.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// The time that went into the function, without the functions after it.
+	// The time spent in the function, excluding downstream functions.
 	BusyMs  uint64    `protobuf:"varint,3,opt,name=busy_ms,json=busyMs,proto3" json:"busy_ms,omitempty"`
 	Metrics []*Metric `protobuf:"bytes,4,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	// The function has metrics beyond the limits, which are left out.
@@ -1290,7 +1290,7 @@ func (x *Buckets) GetMax() float64 {
 	return 0
 }
 
-// Sample is a value that a function has emitted, as text for people.
+// Sample is a value that a function has emitted, as readable text.
 type Sample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// FunctionReport.name.
@@ -1356,9 +1356,9 @@ func (x *Sample) GetCause() uint32 {
 // End is the last message. The program opens no further stream.
 type End struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0: the job has finished. 78: it is refused, and would be again. 1: anything else.
+	// 0 if the job has finished, 78 if it was refused and a retry would be refused too, and 1 otherwise.
 	ExitStatus uint32 `protobuf:"varint,1,opt,name=exit_status,json=exitStatus,proto3" json:"exit_status,omitempty"`
-	// For people; empty with status 0.
+	// A message for the user. Empty with status 0.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// For programs: a reason of docs/errors.md, such as INVALID_JOB_SPEC, or STOPPED after Stop. It may be empty.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -1429,27 +1429,28 @@ func (x *End) GetJobStatus() string {
 // Plan is a program: its graph and its settings.
 type Plan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the job. HOLDFAST_JOB_NAME of environment takes its place.
+	// The name of the job. HOLDFAST_JOB_NAME in environment overrides it.
 	JobName string `protobuf:"bytes,1,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
-	// Each comes behind those whose output it takes.
+	// The steps. Each must be listed after the steps whose output it reads.
 	Steps []*Step `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
-	// What the program sets, by the keys for jobs of docs/configuration.md: "execution.checkpointing.interval": "1000 ms".
+	// The program's settings, under the job keys of docs/configuration.md: "execution.checkpointing.interval": "1000 ms".
 	Settings map[string]string `protobuf:"bytes,3,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The variables of the process that begin with HOLDFAST_, without HOLDFAST_TOKEN and HOLDFAST_SECRET_*.
 	Environment map[string]string `protobuf:"bytes,4,rep,name=environment,proto3" json:"environment,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The text of the file that HOLDFAST_CONFIG names.
 	ConfigFile string `protobuf:"bytes,5,opt,name=config_file,json=configFile,proto3" json:"config_file,omitempty"`
-	// Names the program's code, such as a hash of its files. HOLDFAST_RELEASE takes its place.
+	// Identifies the program's code, for example by a hash of its files. HOLDFAST_RELEASE overrides it.
 	Release string `protobuf:"bytes,6,opt,name=release,proto3" json:"release,omitempty"`
-	// The client and its version, for people: "holdfast-java 0.3.0".
+	// The client and its version, for display: "holdfast-java 0.3.0".
 	Client string `protobuf:"bytes,7,opt,name=client,proto3" json:"client,omitempty"`
 	// The newest Heartbeat.ticket that the process has had; empty on its first stream.
 	Ticket []byte `protobuf:"bytes,8,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	// The number of key groups of steps that name none; 0: 128.
 	MaxParallelism uint32 `protobuf:"varint,9,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
-	// Takes records that fail, whatever execution.record-errors.action is.
+	// The sink for failed records, regardless of execution.record-errors.action.
 	DeadLetters *KafkaSink `protobuf:"bytes,10,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
-	// The job is that of another program. The steps are functions without inputs for its operators elsewhere (S17).
+	// Set if the job belongs to another program. The steps are then functions without inputs, which implement that job's
+	// Elsewhere operators (S17).
 	Attach bool `protobuf:"varint,11,opt,name=attach,proto3" json:"attach,omitempty"`
 	// The program has submitted the job itself. The steps are its sources (S18).
 	Submitted *SubmittedJob `protobuf:"bytes,12,opt,name=submitted,proto3" json:"submitted,omitempty"`
@@ -1615,7 +1616,7 @@ func (x *Plan) GetWithdrawals() bool {
 	return false
 }
 
-// SubmittedJob is what JobService.Submit has answered.
+// SubmittedJob holds the answer of JobService.Submit.
 type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -1672,19 +1673,19 @@ func (x *SubmittedJob) GetSlots() uint32 {
 // Step is an operator of the job.
 type Step struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// State and positions belong to it. Empty: "step-" and the index of the step.
+	// The id under which the step's state and positions are stored. The default is "step-" followed by the step's index.
 	Uid string `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
-	// For people; empty: its kind and its uid.
+	// The display name. The default consists of the step's kind and uid.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Several for one argument are a union.
+	// Several inputs for the same argument form a union.
 	Inputs []*Input `protobuf:"bytes,3,rep,name=inputs,proto3" json:"inputs,omitempty"`
-	// 0: that of the job; of a sink, that of its first input.
+	// 0 means the job's parallelism or, for a sink, the parallelism of its first input.
 	Parallelism uint32 `protobuf:"varint,4,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	// 0: Plan.max_parallelism.
 	MaxParallelism uint32 `protobuf:"varint,5,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
-	// It begins a chain, whatever comes before it.
+	// Set if the step starts a new chain, whatever precedes it.
 	NewChain bool `protobuf:"varint,6,opt,name=new_chain,json=newChain,proto3" json:"new_chain,omitempty"`
-	// What becomes of records on which this step fails. Not set: what the job says.
+	// The policy for records on which this step fails. If not set, the job's policy applies.
 	OnError *RecordErrors `protobuf:"bytes,7,opt,name=on_error,json=onError,proto3" json:"on_error,omitempty"`
 	// Types that are valid to be assigned to Kind:
 	//
@@ -2010,10 +2011,10 @@ type RecordErrors struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// fail, retry, skip or dead-letter.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	// Of dead-letter: a topic on the cluster of the source, or a sink.
+	// For dead-letter: a topic on the source's Kafka cluster, or a sink.
 	DeadLetterTopic string     `protobuf:"bytes,2,opt,name=dead_letter_topic,json=deadLetterTopic,proto3" json:"dead_letter_topic,omitempty"`
 	DeadLetters     *KafkaSink `protobuf:"bytes,3,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
-	// Of retry; 0: what the keys execution.record-errors.retry.* say.
+	// For retry. 0 means the value of the matching key execution.record-errors.retry.*.
 	InitialBackoffMs uint64 `protobuf:"varint,4,opt,name=initial_backoff_ms,json=initialBackoffMs,proto3" json:"initial_backoff_ms,omitempty"`
 	MaxBackoffMs     uint64 `protobuf:"varint,5,opt,name=max_backoff_ms,json=maxBackoffMs,proto3" json:"max_backoff_ms,omitempty"`
 	TimeoutMs        uint64 `protobuf:"varint,6,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
@@ -2102,7 +2103,7 @@ func (x *RecordErrors) GetDeadLetterRows() *ConnectorSink {
 	return nil
 }
 
-// Input is an output of an earlier step, and how its records find a subtask.
+// Input names an output of an earlier step, and says how its records are distributed to subtasks.
 type Input struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An index into Plan.steps.
@@ -2110,7 +2111,7 @@ type Input struct {
 	// 0 is the main output; others are side outputs.
 	Output       uint32       `protobuf:"varint,2,opt,name=output,proto3" json:"output,omitempty"`
 	Partitioning Partitioning `protobuf:"varint,3,opt,name=partitioning,proto3,enum=holdfast.simple.v1.Partitioning" json:"partitioning,omitempty"`
-	// Of BY_KEY and CO_PARTITIONED: string, bytes, int64, float64 or bool. Empty: bytes.
+	// For BY_KEY and CO_PARTITIONED: string, bytes, int64, float64 or bool. The default is bytes.
 	KeyType string `protobuf:"bytes,4,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// 1 for the second stream of a function that connects two, and for the right side of a join.
 	Argument      uint32 `protobuf:"varint,5,opt,name=argument,proto3" json:"argument,omitempty"`
@@ -2189,18 +2190,18 @@ type KafkaSource struct {
 	Topics []string               `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
 	// Instead of topics: a regular expression (RE2) for whole names.
 	TopicPattern string `protobuf:"bytes,2,opt,name=topic_pattern,json=topicPattern,proto3" json:"topic_pattern,omitempty"`
-	// Those of docs/kafka.md, with secrets as in S19.
+	// The properties of docs/kafka.md, with secrets as in S19.
 	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// Not set: the group's offsets, else what auto.offset.reset says.
+	// Where reading starts. If not set, it starts at the group's offsets, or else as auto.offset.reset says.
 	Start *Offsets `protobuf:"bytes,4,opt,name=start,proto3" json:"start,omitempty"`
-	// Set: the source is bounded.
+	// Where reading stops. If set, the source is bounded.
 	Stop        *Offsets    `protobuf:"bytes,5,opt,name=stop,proto3" json:"stop,omitempty"`
 	Watermarks  *Watermarks `protobuf:"bytes,6,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
 	WithKeys    bool        `protobuf:"varint,7,opt,name=with_keys,json=withKeys,proto3" json:"with_keys,omitempty"`
 	WithHeaders bool        `protobuf:"varint,8,opt,name=with_headers,json=withHeaders,proto3" json:"with_headers,omitempty"`
-	// Topics, partitions and offsets.
+	// Include each record's topic, partition and offset.
 	WithPositions bool `protobuf:"varint,9,opt,name=with_positions,json=withPositions,proto3" json:"with_positions,omitempty"`
-	// For the functions that take its records, also where they have no Function.time.
+	// Include timestamps for the functions that read this source, even if they do not set Function.time.
 	WithTimestamps bool `protobuf:"varint,10,opt,name=with_timestamps,json=withTimestamps,proto3" json:"with_timestamps,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -2306,14 +2307,14 @@ func (x *KafkaSource) GetWithTimestamps() bool {
 	return false
 }
 
-// Offsets is a place in each partition.
+// Offsets selects an offset in each partition.
 type Offsets struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As Flink's scan.startup.mode: earliest-offset, latest-offset, group-offsets, timestamp or specific-offsets.
 	Mode string `protobuf:"bytes,1,opt,name=mode,proto3" json:"mode,omitempty"`
-	// Of group-offsets, where the group has none: earliest, latest or none. Empty: none.
+	// For group-offsets, if the group has no offset: earliest, latest or none. The default is none.
 	ResetStrategy string `protobuf:"bytes,2,opt,name=reset_strategy,json=resetStrategy,proto3" json:"reset_strategy,omitempty"`
-	// Of timestamp, in ms since 1970.
+	// For the mode timestamp: the time in ms since 1970.
 	Timestamp int64 `protobuf:"varint,3,opt,name=timestamp,proto3" json:"timestamp,omitempty"`
 	// Of specific-offsets.
 	Offsets       []*PartitionOffset `protobuf:"bytes,4,rep,name=offsets,proto3" json:"offsets,omitempty"`
@@ -2440,7 +2441,7 @@ func (x *PartitionOffset) GetOffset() int64 {
 	return 0
 }
 
-// GivenSource is a bounded source of records that the plan has, for examples and tests. It has one split.
+// GivenSource is a bounded source whose records are part of the plan, for examples and tests. It has one split.
 type GivenSource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Values, and keys and timestamps if they have any.
@@ -2505,7 +2506,7 @@ type ConnectorSource struct {
 	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// If not set, a bounded source holds event time back until its end.
 	Watermarks *Watermarks `protobuf:"bytes,4,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
-	// The file of each record as its topic, and its line as its offset.
+	// Include each record's file as its topic, and its line as its offset.
 	WithPositions bool `protobuf:"varint,5,opt,name=with_positions,json=withPositions,proto3" json:"with_positions,omitempty"`
 	// As in KafkaSource.
 	WithTimestamps bool `protobuf:"varint,6,opt,name=with_timestamps,json=withTimestamps,proto3" json:"with_timestamps,omitempty"`
@@ -2658,13 +2659,14 @@ func (x *ProgramSource) GetWithTimestamps() bool {
 	return false
 }
 
-// Watermarks says how a source tells the time (docs/time.md). Without it, in a job that needs time, records may be 5 seconds late.
+// Watermarks defines the watermark strategy of a source (docs/time.md). Without it, in a job that uses event time,
+// records may be 5 seconds out of order.
 type Watermarks struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	OutOfOrdernessMs uint64                 `protobuf:"varint,1,opt,name=out_of_orderness_ms,json=outOfOrdernessMs,proto3" json:"out_of_orderness_ms,omitempty"`
-	// How long a split must have been at its end to hold back no time; 0: 5 seconds.
+	// How long a split must have been at its end before it stops holding back the watermark. 0 means 5 seconds.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
-	// How long all must have been idle until time goes on by the clock; 0: 10 seconds.
+	// How long all splits must have been idle before the clock advances the watermark. 0 means 10 seconds.
 	QuietMs    uint64 `protobuf:"varint,3,opt,name=quiet_ms,json=quietMs,proto3" json:"quiet_ms,omitempty"`
 	NeverQuiet bool   `protobuf:"varint,4,opt,name=never_quiet,json=neverQuiet,proto3" json:"never_quiet,omitempty"`
 	// Sources of a group wait for each other.
@@ -2746,25 +2748,25 @@ func (x *Watermarks) GetMaxDriftMs() uint64 {
 	return 0
 }
 
-// Function is a step that the program does: the node calls it.
+// Function is a step that the program implements and the node calls.
 type Function struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Keyed states: it needs a keyed input.
+	// The keyed states. They require a keyed input.
 	States []*State `protobuf:"bytes,1,rep,name=states,proto3" json:"states,omitempty"`
-	// States of the subtask: the job needs checkpoints.
+	// The operator states, which belong to the subtask. They require checkpoints.
 	OperatorStates []*State `protobuf:"bytes,2,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// It gets SNAPSHOT calls, also without operator states.
+	// The function gets SNAPSHOT calls even if it has no operator states.
 	Snapshots bool `protobuf:"varint,3,opt,name=snapshots,proto3" json:"snapshots,omitempty"`
-	// Its calls have timestamps, the watermark and the clock. Event time goes through the job.
+	// The function's calls include timestamps, the watermark and the clock. This makes the job use event time.
 	Time bool `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
-	// It sets timers: it needs a keyed input, and has time.
+	// The function sets timers. This requires a keyed input, and implies time.
 	Timers bool `protobuf:"varint,5,opt,name=timers,proto3" json:"timers,omitempty"`
-	// The timestamps of its output are those by which its source tells the time (S13).
+	// The timestamps of the function's output drive the watermark of its source (S13).
 	AssignsTimestamps bool `protobuf:"varint,6,opt,name=assigns_timestamps,json=assignsTimestamps,proto3" json:"assigns_timestamps,omitempty"`
-	// It has effects outside, such as printing, and neither output nor keyed state (S14).
+	// The function has external effects, such as printing, and has neither output nor keyed state (S14).
 	Sink bool `protobuf:"varint,7,opt,name=sink,proto3" json:"sink,omitempty"`
-	// With Plan.attach: the types of what it takes and puts out, and of its keys if it knows that. The output_type of a
-	// window's fold is that of its accumulators; empty: bytes.
+	// With Plan.attach: the types of the function's input and output, and of its keys if known. The output_type of a
+	// window's fold is the type of its accumulators; the default is bytes.
 	InputType  string `protobuf:"bytes,8,opt,name=input_type,json=inputType,proto3" json:"input_type,omitempty"`
 	OutputType string `protobuf:"bytes,9,opt,name=output_type,json=outputType,proto3" json:"output_type,omitempty"`
 	KeyType    string `protobuf:"bytes,10,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
@@ -2772,7 +2774,7 @@ type Function struct {
 	ReadsOnDemand bool `protobuf:"varint,11,opt,name=reads_on_demand,json=readsOnDemand,proto3" json:"reads_on_demand,omitempty"`
 	// How many records the function processes concurrently. The node does not make batches smaller than this because they are slow.
 	Capacity uint32 `protobuf:"varint,12,opt,name=capacity,proto3" json:"capacity,omitempty"`
-	// It may emit several values on one output for one record.
+	// The function may emit several values on one output for one record.
 	FansOut       bool `protobuf:"varint,40,opt,name=fans_out,json=fansOut,proto3" json:"fans_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2905,19 +2907,21 @@ type State struct {
 	// Unique in the step.
 	Name string    `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Kind StateKind `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.simple.v1.StateKind" json:"kind,omitempty"`
-	// Of the value, of the elements of a list, or of the values of a map: bytes, string, int64, float64, bool, json, proto:NAME.
+	// The type of the value, of a list's elements, or of a map's values: bytes, string, int64, float64, bool, json or
+	// proto:NAME.
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
-	// Of the keys of a map.
+	// The type of a map's keys.
 	MapKeyType string `protobuf:"bytes,4,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
-	// Counts the changes of the type, by the program's own count.
+	// The version of the type, which the program raises when it changes the type.
 	TypeVersion uint32 `protobuf:"varint,5,opt,name=type_version,json=typeVersion,proto3" json:"type_version,omitempty"`
-	// Older versions that the program converts, with their types. With any, each value begins with its version (5.12).
+	// The older versions that the program can convert, with their types. If there are any, each value begins with its
+	// version (5.12).
 	Migrates map[uint32]string `protobuf:"bytes,6,rep,name=migrates,proto3" json:"migrates,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// How long a value, an element or an entry lives after it was written; 0: for ever.
+	// How long a value, an element or an entry lives after it was written. 0 means forever.
 	TtlMs uint64 `protobuf:"varint,7,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	// Reading counts as writing: the client writes again what its function has read.
+	// Reading refreshes the TTL: the client rewrites every value that its function has read.
 	TtlRefreshOnRead bool `protobuf:"varint,8,opt,name=ttl_refresh_on_read,json=ttlRefreshOnRead,proto3" json:"ttl_refresh_on_read,omitempty"`
-	// What has expired is seen until it is removed.
+	// Expired values stay visible until they are removed.
 	TtlReturnExpired bool `protobuf:"varint,9,opt,name=ttl_return_expired,json=ttlReturnExpired,proto3" json:"ttl_return_expired,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -3021,17 +3025,18 @@ type Window struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Assigner  *WindowAssigner        `protobuf:"bytes,1,opt,name=assigner,proto3" json:"assigner,omitempty"`
 	Aggregate Aggregate              `protobuf:"varint,2,opt,name=aggregate,proto3,enum=holdfast.simple.v1.Aggregate" json:"aggregate,omitempty"`
-	// The type of the values that it takes: int64 or float64 for SUM, MIN, MAX and AVERAGE. Empty: bytes.
+	// The type of the input values, which must be int64 or float64 for SUM, MIN, MAX and AVERAGE. The default is bytes.
 	Type              string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	AllowedLatenessMs uint64 `protobuf:"varint,4,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
-	// Results so far, each time that the clock has gone on by so much; 0: none.
+	// The interval, by the clock, at which open windows emit their results so far. 0 means never.
 	EarlyResultsMs uint64 `protobuf:"varint,5,opt,name=early_results_ms,json=earlyResultsMs,proto3" json:"early_results_ms,omitempty"`
 	// An index into Plan.steps: the function that adds values to accumulators. A result is then a list of accumulators.
 	Fold *uint32 `protobuf:"varint,6,opt,name=fold,proto3,oneof" json:"fold,omitempty"`
 	// What the program computes from the values or accumulators of a window, for AGGREGATE_UNSPECIFIED: sum, min, max, reduce, aggregate or
 	// values. A new version that computes something else cannot take over open windows. Empty: unknown.
 	AggregateKind string `protobuf:"bytes,7,opt,name=aggregate_kind,json=aggregateKind,proto3" json:"aggregate_kind,omitempty"`
-	// Set: each window keeps one accumulator of this type, and the program gets calls for this step (S21). Not with an aggregate or a fold.
+	// If set, each window keeps one accumulator of this type, and the program gets calls for this step (S21). It cannot
+	// be combined with an aggregate or a fold.
 	AccumulatorType string `protobuf:"bytes,8,opt,name=accumulator_type,json=accumulatorType,proto3" json:"accumulator_type,omitempty"`
 	// What these accumulators compute: sum, min, max, reduce or aggregate. A new version with another kind or type cannot take them over.
 	AccumulatorKind string `protobuf:"bytes,9,opt,name=accumulator_kind,json=accumulatorKind,proto3" json:"accumulator_kind,omitempty"`
@@ -3132,23 +3137,24 @@ func (x *Window) GetAccumulatorKind() string {
 	return ""
 }
 
-// WindowAssigner says which windows there are: by size_ms, by months, by gap_ms or by count.
+// WindowAssigner defines the windows by size_ms, by months, by gap_ms or by count.
 type WindowAssigner struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	SizeMs uint64                 `protobuf:"varint,1,opt,name=size_ms,json=sizeMs,proto3" json:"size_ms,omitempty"`
 	// 0: they tumble.
 	SlideMs  uint64 `protobuf:"varint,2,opt,name=slide_ms,json=slideMs,proto3" json:"slide_ms,omitempty"`
 	OffsetMs int64  `protobuf:"varint,3,opt,name=offset_ms,json=offsetMs,proto3" json:"offset_ms,omitempty"`
-	// A name of the IANA database, or a fixed zone such as UTC+08:00, by whose clock they begin; empty: UTC.
+	// The time zone in which windows are aligned: an IANA name, or a fixed zone such as UTC+08:00. The default is UTC.
 	TimeZone string `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	// Sessions.
 	GapMs uint64 `protobuf:"varint,5,opt,name=gap_ms,json=gapMs,proto3" json:"gap_ms,omitempty"`
 	Count uint32 `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"`
 	// 0: they tumble.
 	CountSlide uint32 `protobuf:"varint,7,opt,name=count_slide,json=countSlide,proto3" json:"count_slide,omitempty"`
-	// By the clock, and not by event time.
+	// Use processing time instead of event time.
 	ProcessingTime bool `protobuf:"varint,8,opt,name=processing_time,json=processingTime,proto3" json:"processing_time,omitempty"`
-	// Tumbling windows of so many months of the calendar, counted from January: 1, 3 or 12. Their offset is from 0 on, below 28 days.
+	// The length of tumbling calendar windows in months, counted from January: 1, 3 or 12. Their offset must be at least
+	// 0 and below 28 days.
 	Months        uint32 `protobuf:"varint,9,opt,name=months,proto3" json:"months,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3251,17 +3257,17 @@ func (x *WindowAssigner) GetMonths() uint32 {
 type Join struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  JoinKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.simple.v1.JoinKind" json:"kind,omitempty"`
-	// A left record for which no right one can come any more is put out with null.
+	// A left record that can no longer find a partner is emitted with null.
 	LeftOuter bool `protobuf:"varint,2,opt,name=left_outer,json=leftOuter,proto3" json:"left_outer,omitempty"`
 	// The types of the values, for the states that keep them. Empty: bytes.
 	LeftType  string `protobuf:"bytes,3,opt,name=left_type,json=leftType,proto3" json:"left_type,omitempty"`
 	RightType string `protobuf:"bytes,4,opt,name=right_type,json=rightType,proto3" json:"right_type,omitempty"`
 	// Of WINDOW.
 	Assigner *WindowAssigner `protobuf:"bytes,5,opt,name=assigner,proto3" json:"assigner,omitempty"`
-	// Of INTERVAL: by how much the time of the right record may differ from that of the left one, both bounds included.
+	// For INTERVAL: the bounds, both inclusive, on the right record's time minus the left record's time.
 	LowerMs int64 `protobuf:"varint,6,opt,name=lower_ms,json=lowerMs,proto3" json:"lower_ms,omitempty"`
 	UpperMs int64 `protobuf:"varint,7,opt,name=upper_ms,json=upperMs,proto3" json:"upper_ms,omitempty"`
-	// Of TABLE and TABLE_AS_OF: the right values are rows, and a field that a row lacks keeps its former value.
+	// For TABLE and TABLE_AS_OF: the right values are rows, and a field that a row lacks keeps its former value.
 	MergesRows    bool `protobuf:"varint,8,opt,name=merges_rows,json=mergesRows,proto3" json:"merges_rows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3425,9 +3431,9 @@ func (x *Elsewhere) GetTimers() bool {
 // KafkaSink writes records, with their keys, headers, topics and partitions.
 type KafkaSink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The first is that of records that name none. With exactly-once records name no others than these.
+	// The first topic gets the records that name no topic. With exactly-once, records may name only these topics.
 	Topics []string `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
-	// Those of docs/kafka.md, with secrets as in S19.
+	// The properties of docs/kafka.md, with secrets as in S19.
 	Properties map[string]string `protobuf:"bytes,2,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// none, at-least-once or exactly-once. Empty: none.
 	Guarantee     string `protobuf:"bytes,3,opt,name=guarantee,proto3" json:"guarantee,omitempty"`
@@ -3553,7 +3559,7 @@ func (x *ConnectorSink) GetProperties() map[string]string {
 // Column is a byte string, or null, for each row.
 type Column struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One after the other.
+	// Each subtask in turn.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// -1: null.
 	Lengths       []int32 `protobuf:"zigzag32,2,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`
@@ -3605,7 +3611,7 @@ func (x *Column) GetLengths() []int32 {
 	return nil
 }
 
-// Records are rows as columns. A column is absent, or has count rows.
+// Records holds a batch of records in columns. Each column is either absent or has count rows.
 type Records struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Count  uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
@@ -3616,17 +3622,17 @@ type Records struct {
 	// For each record a list of name, value, name, value, ...
 	Headers *Column `protobuf:"bytes,5,opt,name=headers,proto3" json:"headers,omitempty"`
 	Topics  *Column `protobuf:"bytes,6,opt,name=topics,proto3" json:"topics,omitempty"`
-	// Of a record for a Kafka sink, -1: by its key.
+	// For a Kafka sink: the partition of each record. -1 chooses it by the key.
 	Partitions []int32 `protobuf:"zigzag32,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
 	Offsets    []int64 `protobuf:"varint,8,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
-	// Of the results of windows: from the start on, before the end.
+	// For window results: the start (inclusive) and the end (exclusive) of each window.
 	WindowStarts []int64 `protobuf:"varint,9,rep,packed,name=window_starts,json=windowStarts,proto3" json:"window_starts,omitempty"`
 	WindowEnds   []int64 `protobuf:"varint,10,rep,packed,name=window_ends,json=windowEnds,proto3" json:"window_ends,omitempty"`
-	// Of the pairs of joins, whose left sides are the values. For the fold of a window, and of results with accumulators (S21): the
-	// accumulators so far.
+	// For join results: the right sides of the pairs, whose left sides are the values. For the fold of a window, and for
+	// results with accumulators (S21): the accumulators so far.
 	Rights *Column `protobuf:"bytes,11,opt,name=rights,proto3" json:"rights,omitempty"`
-	// Of the results of windows. Null: a first result. Otherwise it is a revision, and the row lists the sessions that it replaces,
-	// each as its start and its end in 8 bytes little endian.
+	// For window results. Null marks a first result. Any other value marks a revision, and lists the sessions that it
+	// replaces, each as its start and its end in 8 bytes little endian.
 	Revisions     *Column `protobuf:"bytes,12,opt,name=revisions,proto3" json:"revisions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3751,29 +3757,33 @@ type Call struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Kind  CallKind               `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.simple.v1.CallKind" json:"kind,omitempty"`
-	// Names one instance of a function, from its OPEN to its CLOSE. No other of the stream has this number.
+	// Identifies one instance of a function from its OPEN to its CLOSE. The number is unique within the stream.
 	Instance uint32 `protobuf:"varint,3,opt,name=instance,proto3" json:"instance,omitempty"`
 	// An index into Plan.steps.
 	Step uint32 `protobuf:"varint,4,opt,name=step,proto3" json:"step,omitempty"`
 	// Of OPEN.
 	Open *Open `protobuf:"bytes,5,opt,name=open,proto3" json:"open,omitempty"`
-	// Of RECORDS. Of timers: their count, their times as timestamps, and their names as values.
+	// For RECORDS: the records. For timers: their count, their times as timestamps, and their names as values.
 	Records *Records `protobuf:"bytes,6,opt,name=records,proto3" json:"records,omitempty"`
 	// Input.argument of all these records.
 	Argument uint32 `protobuf:"varint,7,opt,name=argument,proto3" json:"argument,omitempty"`
-	// Of timers and of keyed records: their keys, each once, and for each record the index of its key.
+	// For timers and keyed records: the distinct keys, and for each record the index of its key.
 	Keys       *Column  `protobuf:"bytes,8,opt,name=keys,proto3" json:"keys,omitempty"`
 	KeyIndexes []uint32 `protobuf:"varint,9,rep,packed,name=key_indexes,json=keyIndexes,proto3" json:"key_indexes,omitempty"`
-	// With keys: a column for each of Function.states, with a row for each key. Null: it has no value, or an empty list or map.
+	// With keys: a column for each of Function.states, with a row for each key. Null means no value, or an empty list or
+	// map.
 	States []*Column `protobuf:"bytes,10,rep,name=states,proto3" json:"states,omitempty"`
-	// With Function.time: how far event time has come (the least int64 at first, the greatest at its end), and the clock of the cluster.
+	// With Function.time: the watermark (the minimum int64 at first, the maximum at the end of the input), and the
+	// cluster's clock.
 	Watermark      int64 `protobuf:"varint,11,opt,name=watermark,proto3" json:"watermark,omitempty"`
 	ProcessingTime int64 `protobuf:"varint,12,opt,name=processing_time,json=processingTime,proto3" json:"processing_time,omitempty"`
-	// Of SNAPSHOT; 0 at the end of a bounded source.
+	// For SNAPSHOT: the checkpoint's id, or 0 at the end of a bounded source.
 	CheckpointId uint64 `protobuf:"varint,13,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	// Of records and timers, except in a sink: the number of the attempt's round, from 1. References are valid for one round (S20).
+	// For records and timers, except in a sink: the number of the attempt's round, from 1. References are valid for one
+	// round (S20).
 	Round uint64 `protobuf:"varint,14,opt,name=round,proto3" json:"round,omitempty"`
-	// Of a window with accumulators: for each record, to how many keys it belongs, from its key index on (S21).
+	// For a window with accumulators: the number of consecutive keys that each record belongs to, starting at its key
+	// index (S21).
 	KeySpans []uint32 `protobuf:"varint,15,rep,packed,name=key_spans,json=keySpans,proto3" json:"key_spans,omitempty"`
 	// With Function.reads_on_demand: the lists and maps that are null in states only because they are large. None has a map_key.
 	LeftOut []*Read `protobuf:"bytes,16,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
@@ -3781,7 +3791,7 @@ type Call struct {
 	Poll *Poll `protobuf:"bytes,17,opt,name=poll,proto3" json:"poll,omitempty"`
 	// By FunctionReport.name: how many of the values that the function emits in this call are wanted in Answer.samples.
 	Peeks map[string]uint32 `protobuf:"bytes,18,rep,name=peeks,proto3" json:"peeks,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Of keyed records: the program leaves out those that are behind a timer which it sets in this call (S11).
+	// For keyed records: the program may postpone the records that come after a timer which it sets in this call (S11).
 	MayPostpone   bool `protobuf:"varint,19,opt,name=may_postpone,json=mayPostpone,proto3" json:"may_postpone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4020,7 +4030,8 @@ type Polled struct {
 	Cursor []byte `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The split has no further records, and is never polled again.
 	End bool `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
-	// The least time until the next poll of the split. 0: none after an answer with records, else 1 second.
+	// The minimum time until the next poll of the split. 0 means no wait after an answer with records, and 1 second
+	// otherwise.
 	WaitMs        uint64 `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4219,7 +4230,7 @@ type Open struct {
 	JobName      string                 `protobuf:"bytes,1,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	SubtaskIndex uint32                 `protobuf:"varint,2,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
 	Parallelism  uint32                 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	// It rises with each new attempt. Attempts of different subtasks may have the same number.
+	// The attempt number, which rises with each new attempt. Attempts of different subtasks may have the same number.
 	Attempt uint64 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// The list or map with which each of Function.operator_states begins.
 	OperatorStates [][]byte `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
@@ -4229,8 +4240,8 @@ type Open struct {
 	CustomParallelism map[uint32]uint32 `protobuf:"bytes,7,rep,name=custom_parallelism,json=customParallelism,proto3" json:"custom_parallelism,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The outputs whose values only come back to this attempt, so that the program may send references in their place (S20).
 	LocalOutputs []uint32 `protobuf:"varint,8,rep,packed,name=local_outputs,json=localOutputs,proto3" json:"local_outputs,omitempty"`
-	// The same for all instances of one attempt of one subtask, and for no others of the stream. They have one call open at a time in all.
-	// Nodes of earlier releases send 0.
+	// An id shared by all instances of one attempt of one subtask, and by no other instances of the stream. Together,
+	// these instances have at most one open call. Nodes of earlier releases send 0.
 	Chain         uint64 `protobuf:"varint,9,opt,name=chain,proto3" json:"chain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4329,7 +4340,7 @@ func (x *Open) GetChain() uint64 {
 	return 0
 }
 
-// Answer is what came of a call. One with nothing but its id is right for each kind.
+// Answer is the result of a call. An answer with only its id is valid for every kind of call.
 type Answer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Call.id.
@@ -4337,21 +4348,22 @@ type Answer struct {
 	Outputs []*Output  `protobuf:"bytes,2,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	Changes []*Changes `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
 	Timers  *Timers    `protobuf:"bytes,4,opt,name=timers,proto3" json:"timers,omitempty"`
-	// Of SNAPSHOT: the list or map of each of Function.operator_states.
+	// For SNAPSHOT: the list or map of each of Function.operator_states.
 	OperatorStates [][]byte `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	// Set: nothing else of the answer counts.
+	// If set, the rest of the answer is ignored.
 	Failure *Failure `protobuf:"bytes,6,opt,name=failure,proto3" json:"failure,omitempty"`
-	// The answer goes on in another message, whose outputs, changes and timers come behind these.
+	// The answer continues in another message, whose outputs, changes and timers follow these.
 	More bool `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`
-	// Set: this message is no part of the answer, and has nothing else but the id. The program waits for Found.
+	// If set, this message is not part of the answer, and contains only the id and this request. The program waits for
+	// Found.
 	Read *Read `protobuf:"bytes,8,opt,name=read,proto3" json:"read,omitempty"`
-	// Of SPLITS: the names of all splits.
+	// For SPLITS: the names of all splits.
 	Splits []string `protobuf:"bytes,9,rep,name=splits,proto3" json:"splits,omitempty"`
-	// Of POLL, in its last message. The records are in outputs.
+	// For POLL, in the last message of the answer. The records are in outputs.
 	Polled *Polled `protobuf:"bytes,10,opt,name=polled,proto3" json:"polled,omitempty"`
 	// See Call.peeks.
 	Samples []*Sample `protobuf:"bytes,11,rep,name=samples,proto3" json:"samples,omitempty"`
-	// With Call.may_postpone, in the last message: the indexes of the records that the program has left out, rising.
+	// With Call.may_postpone, in the last message: the indexes of the postponed records, in ascending order.
 	Postponed     []uint32 `protobuf:"varint,12,rep,packed,name=postponed,proto3" json:"postponed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4471,14 +4483,15 @@ func (x *Answer) GetPostponed() []uint32 {
 	return nil
 }
 
-// Output is records that a function puts out.
+// Output holds records that a function emits.
 type Output struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What no step takes is dropped.
+	// The index of the output. Records on an output that no step reads are dropped.
 	Output uint32 `protobuf:"varint,1,opt,name=output,proto3" json:"output,omitempty"`
-	// Without values each has that of its cause, and so without timestamps. No other column is inherited.
+	// If values or timestamps are absent, each record inherits them from its cause. No other column is inherited.
 	Records *Records `protobuf:"bytes,2,opt,name=records,proto3" json:"records,omitempty"`
-	// For each record the index of the record or timer of the call that caused it, never falling. Empty: 0, 1, 2, ...
+	// For each record, the index of the call's record or timer that caused it. The indexes never decrease. Empty means 0,
+	// 1, 2, ...
 	Causes        []uint32 `protobuf:"varint,3,rep,packed,name=causes,proto3" json:"causes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4535,16 +4548,16 @@ func (x *Output) GetCauses() []uint32 {
 	return nil
 }
 
-// Changes are those of one keyed state, as columns. Those of a key take effect in their order.
+// Changes holds the changes of one keyed state, as columns. The changes of one key take effect in order.
 type Changes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An index into Function.states.
 	State uint32 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"`
 	// Indexes into Call.keys.
 	KeyIndexes []uint32 `protobuf:"varint,2,rep,packed,name=key_indexes,json=keyIndexes,proto3" json:"key_indexes,omitempty"`
-	// Empty: all are SET.
+	// If empty, all operations are SET.
 	Operations []Operation `protobuf:"varint,3,rep,packed,name=operations,proto3,enum=holdfast.simple.v1.Operation" json:"operations,omitempty"`
-	// What a row has no use for does not count, and a column that no row has use for may be absent.
+	// Cells that a row's operation does not use are ignored. A column that no row uses may be absent.
 	Values        *Column `protobuf:"bytes,4,opt,name=values,proto3" json:"values,omitempty"`
 	MapKeys       *Column `protobuf:"bytes,5,opt,name=map_keys,json=mapKeys,proto3" json:"map_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4616,7 +4629,7 @@ func (x *Changes) GetMapKeys() *Column {
 	return nil
 }
 
-// Timers are those that were set and deleted, as columns, in that order.
+// Timers holds, as columns, the timers that were set and deleted, in the order of those operations.
 type Timers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Indexes into Call.keys.
@@ -4624,7 +4637,7 @@ type Timers struct {
 	// Ms since 1970.
 	Times      []int64          `protobuf:"varint,2,rep,packed,name=times,proto3" json:"times,omitempty"`
 	Operations []TimerOperation `protobuf:"varint,3,rep,packed,name=operations,proto3,enum=holdfast.simple.v1.TimerOperation" json:"operations,omitempty"`
-	// Absent: all are empty. Timers of different names are different ones.
+	// If absent, all names are empty. Timers with different names are distinct.
 	Names         *Column `protobuf:"bytes,4,opt,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4691,13 +4704,13 @@ func (x *Timers) GetNames() *Column {
 // Failure is an exception of the program's code.
 type Failure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The index of the record or timer of the call on which it failed.
+	// The index of the call's record or timer on which the code failed.
 	Record  uint32 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The name of its type.
+	// The name of the exception's type.
 	Exception string `protobuf:"bytes,3,opt,name=exception,proto3" json:"exception,omitempty"`
 	Stack     string `protobuf:"bytes,4,opt,name=stack,proto3" json:"stack,omitempty"`
-	// The policy of the step is to retry, but not after this exception: the policy of the job applies.
+	// Set if the step's policy is to retry, but this exception must not be retried. The job's policy then applies.
 	NoRetry bool `protobuf:"varint,5,opt,name=no_retry,json=noRetry,proto3" json:"no_retry,omitempty"`
 	// The record is a row that does not fit the type of its source, so every attempt would fail on it (S23).
 	Unreadable    bool `protobuf:"varint,6,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
@@ -4780,7 +4793,7 @@ func (x *Failure) GetUnreadable() bool {
 // DeliverRequest names the sink in the first message. Each later message answers a batch.
 type DeliverRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the first message: the job's name, and the sink's uid.
+	// In the first message: the job's name and the sink's uid.
 	Job         string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	// The function failed with this message, so the batch comes again after a pause.
@@ -4987,11 +5000,11 @@ type QueryRequest struct {
 	KeyType string `protobuf:"bytes,4,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// At most 10,000.
 	Keys [][]byte `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`
-	// Of a map: only the value of this entry is returned.
+	// For a map: return only the value of this entry.
 	MapKey []byte `protobuf:"bytes,6,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
 	// Read the working state instead of the newest completed checkpoint.
 	Live bool `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`
-	// The most entries of a page; 0 means 1,000, and the limit is 10,000.
+	// The maximum number of entries in a page. 0 means 1,000, and the limit is 10,000.
 	PageSize uint32 `protobuf:"varint,8,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// From the previous page; empty for the first.
 	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`

@@ -79,7 +79,8 @@ func (c commits) read(ctx context.Context, number uint64) (r record, err error) 
 	return r, err
 }
 
-// create writes a record, and reports whether it became the newest. That needs the record before it, or a restored backup would get a gap.
+// create writes a record, and reports whether it became the newest. The previous record must exist; otherwise a restored backup
+// could leave a gap.
 func (c commits) create(ctx context.Context, number uint64, r record) (bool, error) {
 	if ok, err := c.exists(ctx, number-1); !ok {
 		return false, err

@@ -15,7 +15,7 @@ import (
 const (
 	// These limits fit file systems, and leave room in the 1,024 bytes of an S3 key.
 	maxElementBytes, maxDirBytes = 255, 640
-	// quarter divides the offset of every time zone in use, so no partition ends within one.
+	// quarter is a quarter of an hour. Every time zone's offset is a multiple of it, so no partition ends within a quarter.
 	quarter = 15 * time.Minute
 )
 
@@ -61,7 +61,7 @@ type partitioner struct {
 	// dir is the last row's directory, which is empty or ends with a slash. timed is set if the row has a time partition.
 	dir   []byte
 	timed bool
-	// at is the quarter of an hour of the last time, and timeDir its directories in layout.
+	// at is the quarter of an hour of the last row's time, and timeDir holds its directories, formatted with layout.
 	at              time.Time
 	timeDir, layout string
 }

@@ -21,7 +21,8 @@ const (
 	maxOpen = 64
 	// maxPartitions bounds the partitions of one commit.
 	maxPartitions = 50_000
-	// maxBuffered bounds the memory of all open files on a node that has room, and checkEvery is after how many bytes of rows that is checked.
+	// maxBuffered limits the memory of all open files on a node with enough memory. The limit is checked after every checkEvery
+	// bytes of rows.
 	maxBuffered, checkEvery = 48 << 20, 256 << 10
 )
 
@@ -30,7 +31,7 @@ type partition struct {
 	number int // in the order of first appearance
 	dir    string
 	timed  bool
-	end    int64 // of a time partition, in ms
+	end    int64 // the end of a time partition, in ms
 	// The open file, and how many rows it has.
 	file   storage.Stager
 	writer rows.Writer
@@ -41,7 +42,7 @@ type partition struct {
 type staging struct {
 	*target
 	out  *publish.Output
-	name string // begins the files' names, and is unique to the attempt
+	name string // the prefix of the files' names, unique to the attempt
 
 	partitioner *partitioner
 	byDir       map[string]*partition

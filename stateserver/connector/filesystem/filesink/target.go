@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// maxShrinking bounds how many bytes of output may wait for one byte of a file.
+	// maxShrinking limits the assumed ratio of output bytes to file bytes.
 	maxShrinking = 16
 	// revealers is how many files are revealed at once.
 	revealers = 8
@@ -39,12 +39,12 @@ type target struct {
 	open    openPartitions
 	// prefix begins the names of the sink's files, and is followed by the commit's number.
 	prefix string
-	// shrinking is the bytes of output for each byte of files in the last commit.
+	// shrinking is the ratio of output bytes to file bytes in the last commit.
 	shrinking float64
 
 	checked bool
-	laidOut bool   // the rows of a commit have fitted the partitions
-	number  uint64 // of the newest known record
+	laidOut bool   // the partition layout has been checked against the rows of a commit
+	number  uint64 // the number of the newest known record
 	// finished is that record's marker, once this publisher has revealed its files.
 	finished *publish.Marker
 }
@@ -171,7 +171,7 @@ func (t *target) reveal(ctx context.Context, r record) (missing string, _ error)
 				return err
 			}
 			if _, err = t.store.Stat(ctx, f.Name); errors.Is(err, storage.ErrNotFound) {
-				names[i], err = path.Base(f.Name), nil // the directory's name has values of rows
+				names[i], err = path.Base(f.Name), nil // the directory's name contains row values
 			}
 			return err
 		})

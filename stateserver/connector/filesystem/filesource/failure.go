@@ -11,7 +11,7 @@ import (
 // The reasons why the rest of a file cannot be read.
 const gapChanged, gapDamaged source.Gap = "file_changed", "file_damaged"
 
-// gapError suspends the job until a person accepts that rows are missing (invariant 11).
+// gapError suspends the job until the user accepts that rows are missing (invariant 11).
 type gapError struct {
 	what string
 	at   *source.OffsetOutOfRangeError
@@ -23,8 +23,8 @@ func (e *gapError) Error() string {
 
 func (e *gapError) Unwrap() error { return e.at }
 
-// gap returns the error for a file whose rest cannot be read, or nil if a person has accepted that. Consent does not cover files that
-// appear later.
+// gap returns the error for a file whose rest cannot be read, or nil if the user has accepted that. Consent does not cover files
+// that appear later.
 func (r *reader) gap(id fileID, kind source.Gap, what string) error {
 	if r.options.AcceptGap && r.listings == 1 {
 		r.options.Notice("gap", what+"; the gap was accepted, so the rest of that file is skipped")

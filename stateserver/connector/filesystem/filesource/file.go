@@ -21,7 +21,7 @@ import (
 type file struct {
 	storage.DataFile
 	env *connector.Env
-	// dir is the directory to which Name is relative, and url is for people.
+	// dir is the directory that Name is relative to, and url is for messages.
 	dir, url string
 	id       fileID
 	// settled is when the file may be read, if it has not changed by then.

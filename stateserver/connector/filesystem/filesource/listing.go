@@ -17,7 +17,7 @@ const (
 	cursorRoom = 8 << 10
 )
 
-// list fills the queue with the reader's files that are not finished.
+// list fills the queue with the reader's unfinished files.
 func (r *reader) list(ctx context.Context) error {
 	found, most := map[fileID]*file{}, (r.options.StateBytes-cursorRoom)/entryBytes
 	began := r.now()
@@ -53,7 +53,7 @@ func (r *reader) list(ctx context.Context) error {
 	return nil
 }
 
-// checkCursors reports a gap if a file has vanished of which a part has been read.
+// checkCursors reports a gap if a partly read file has vanished.
 func (r *reader) checkCursors(found map[fileID]*file) error {
 	for id, c := range r.cursors {
 		if found[id] != nil {
@@ -95,7 +95,7 @@ func (r *reader) enqueue(found map[fileID]*file) {
 	for id, f := range found {
 		was, done := r.finished.byID[id]
 		if !done {
-			// The store's clock may be ahead, so no file waits longer than from now.
+			// The store's clock may be ahead, so the wait never exceeds the settle time from now.
 			f.settled = r.now().Add(r.Settle - max(r.now().Sub(f.Modified), 0))
 			r.queue = append(r.queue, f)
 			continue

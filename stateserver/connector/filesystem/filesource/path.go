@@ -75,7 +75,8 @@ func (p path) list(ctx context.Context, take func(*file) error) error {
 		case err == nil:
 			return take(newFile(p.env, p.parent, f))
 		case errors.Is(err, storage.ErrAccessDenied) && p.dir != "" && !strings.HasPrefix(p.dir, "file:"):
-			// A key for S3 may have permissions only below the prefix. If nothing is there, the path may be a file that is denied.
+			// An S3 key may have permissions only below the prefix. If nothing is there, the path may be a file that the key may
+			// not read.
 			denied := err
 			err = p.listDir(ctx, func(f *file) error {
 				denied = nil
@@ -120,7 +121,7 @@ func (p path) stat(ctx context.Context) (storage.DataFile, error) {
 	return store.Stat(ctx, p.name)
 }
 
-// isLasting reports whether an error of a store stays until a person acts.
+// isLasting reports whether a store's error persists until the user fixes it.
 func isLasting(err error) bool {
 	return errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrAccessDenied)
 }

@@ -18,13 +18,16 @@ import (
 )
 
 const (
-	// batchBytes ends a batch, or as little as leastBatchBytes where memory is short. A node has about batchCopies of each batch.
+	// batchBytes is the size at which a batch ends; it shrinks to leastBatchBytes when memory is short. A node holds about
+	// batchCopies copies of each batch.
 	batchBytes, leastBatchBytes, batchCopies = 1 << 20, 64 << 10, 4
 	// pollWait is the longest that Poll waits for the next listing.
 	pollWait = 100 * time.Millisecond
-	// headStart is how long new files of a watched directory wait, so that all subtasks hold event time for theirs before one moves it.
+	// headStart is how long new files in a watched directory wait, so that every subtask holds back event time for its files before
+	// any subtask advances it.
 	headStart = time.Second
-	// listingPatience is how late a listing may be, besides twice the duration of the last one, before the ends count as unknown.
+	// listingPatience is how late a listing may be, on top of twice the last listing's duration, before the ends of the splits
+	// count as unknown.
 	listingPatience = 2500 * time.Millisecond
 	// patientChanges is how often a file may change before a notice says that the source waits for it.
 	patientChanges = 5
@@ -106,7 +109,7 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	return r.leave(f, err)
 }
 
-// waitsUntil reports whether a moment is still to come, and if so waits a little.
+// waitsUntil reports whether a moment is still in the future, and if so sleeps briefly.
 func (r *reader) waitsUntil(ctx context.Context, moment time.Time) bool {
 	wait := moment.Sub(r.now())
 	if wait <= 0 {
@@ -232,7 +235,7 @@ func (r *reader) read(f *file, b *source.Batch, limit int) error {
 	return nil
 }
 
-// advance notes that so many bytes of a file have been read.
+// advance records that the given number of bytes of a file have been read.
 func (r *reader) advance(f *file, bytes int64) {
 	if c := r.cursors[f.id]; bytes > c.Bytes {
 		r.offsets[r.splitOf(f.id)] += bytes - c.Bytes

@@ -11,7 +11,7 @@ import (
 // The first byte of an element of the state says what follows: entries of finished files, or the JSON of a cursor.
 const tagFinished, tagCursor = 'F', 'C'
 
-// cursor is how far a file has been read that is not finished.
+// cursor records how far an unfinished file has been read.
 type cursor struct {
 	ID      fileID `json:"id,string"`
 	URL     string `json:"url"`
@@ -21,7 +21,7 @@ type cursor struct {
 	Bytes    int64  `json:"bytes"`
 }
 
-// finished is what is remembered of a file that has been read.
+// finished is the record of a file that has been read completely.
 type finished struct {
 	// version is a hash, which only decides whether a change is reported.
 	version uint16
@@ -35,7 +35,7 @@ const entryBytes = 12
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
 	byID map[fileID]finished
-	// encoded is nil if it has to be made again. Checkpoints share its bytes, so it is only appended to.
+	// encoded is nil if it must be rebuilt. Checkpoints share its bytes, so it may only be appended to.
 	encoded []byte
 }
 

@@ -150,7 +150,7 @@ func (s *Server) WriteFile(name, content string) {
 	s.own(filepath.Join(s.dir, name))
 }
 
-// nobody runs the servers in place of root, which they refuse.
+// nobody is the user that runs the servers if the tests run as root, which the servers refuse.
 const nobody = 65534
 
 func (s *Server) own(path string) {
