@@ -34,7 +34,7 @@ type family struct {
 
 func newFamily(t *testing.T, r *rapid.T, retention holdfastv1.CheckpointRetention) *family {
 	f := &family{Log: NewLog(t), r: r, spec: OnDisk(WithSink(CoPartitioned(CounterSpec("count"), 2))), stored: map[string]bool{}}
-	f.SetVersion(feature.SharedFiles.Version())
+	f.SetVersion(feature.SettlesReplaced.Version())
 	f.Hosts()
 	f.spec.Checkpoint.Retention, f.spec.Checkpoint.Incremental = retention, true
 	f.Must(f.Deploy(f.spec, "v", f.newID()))
@@ -177,6 +177,13 @@ func (f *family) collect(m *Machine) {
 	}
 }
 
+func (f *family) rescale(j jobState, id string) {
+	to := 3 - j.Vertices[0].Parallelism
+	f.Do(RescaleJob(j.JobId, id, &holdfastv1.ParallelismOverride{OperatorUid: "source", Parallelism: to, Declared: 2},
+		&holdfastv1.ParallelismOverride{OperatorUid: "counter", Parallelism: to, Declared: 2},
+		&holdfastv1.ParallelismOverride{OperatorUid: "sink", Parallelism: to, Declared: 2}))
+}
+
 func (f *family) step() {
 	j, id := f.Named("count"), f.newID()
 	switch rapid.IntRange(0, 9).Draw(f.r, "step") {
@@ -185,10 +192,7 @@ func (f *family) step() {
 	case 5:
 		f.Do(&internalv1.Command{Command: &internalv1.Command_Rollback{Rollback: &internalv1.Rollback{JobId: j.JobId, NewJobId: id, FromTakeOver: true}}})
 	case 6:
-		to := 3 - j.Vertices[0].Parallelism
-		f.Do(RescaleJob(j.JobId, id, &holdfastv1.ParallelismOverride{OperatorUid: "source", Parallelism: to, Declared: 2},
-			&holdfastv1.ParallelismOverride{OperatorUid: "counter", Parallelism: to, Declared: 2},
-			&holdfastv1.ParallelismOverride{OperatorUid: "sink", Parallelism: to, Declared: 2}))
+		f.rescale(j, id)
 	case 7:
 		f.Do(dropState(rapid.SampledFrom(f.M.jobs).Draw(f.r, "job").JobId))
 	case 8:
@@ -250,6 +254,33 @@ func TestSharedDirectory_Generations(t *testing.T) {
 	if shared == 0 {
 		t.Error("no job has shared a directory")
 	}
+}
+
+// A job uploads a file, but completes no checkpoint before a new version replaces it. That version is rescaled and then canceled.
+func TestSharedDirectory_ReplacedJobWithoutCheckpoint(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		f := newFamily(t, r, 0)
+		first := f.run()
+		upload := first.JobId + "/" + SharedDir + "upload"
+		f.stored[upload] = true
+		f.Must(f.Deploy(f.spec, "second", "second"))
+		f.Must(TakeOver(first.JobId, "second", 0))
+		f.Do(dropState(first.JobId))
+		second := f.Named("count")
+		for second.LatestCompleted == 0 {
+			f.checkpoint()
+			second = f.Named("count")
+		}
+		f.rescale(second, "third")
+		f.Do(TakeOver(second.JobId, "third", second.LatestCompleted))
+		f.Must(cancelKeeping("third"))
+		f.Do(dropState("third"))
+		f.publish()
+		f.cleanUp()
+		if f.stored[upload] {
+			r.Fatalf("the first job's file %s is left", upload)
+		}
+	})
 }
 
 // The log forgets ended jobs, whose files others still need.

@@ -313,12 +313,21 @@ func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, 
 	}
 	m.settleEnded(j)
 	m.settleOrigin(j)
-	if before := m.byID[j.ReplacesJobId]; before != nil && before.ReplacedByJobId == j.JobId && len(kept(before)) > 0 && m.Has(feature.SharedFiles) {
-		m.settleEnded(before) // it was kept for a rollback, even if j did not start from it
-		m.touch(before)
-	}
+	m.settleReplaced(j)
 	m.touch(j)
 	m.handsOver = append(m.handsOver, j)
+}
+
+// settleReplaced releases the job that j has replaced. That job was kept for a rollback, even if j did not start from it.
+func (m *Machine) settleReplaced(j jobState) {
+	before := m.byID[j.ReplacesJobId]
+	if before == nil || before.ReplacedByJobId != j.JobId || !m.Has(feature.SharedFiles) {
+		return
+	}
+	if len(kept(before)) > 0 || Ended(before.Status) && m.Has(feature.SettlesReplaced) {
+		m.settleEnded(before)
+		m.touch(before)
+	}
 }
 
 // settleStatus derives CREATED, RUNNING and RESTARTING from the subtasks.

@@ -77,4 +77,5 @@ const (
 	RejectedTotals  Feature = 11 // rows that a sink rejects count in the totals
 	WindowTrials    Feature = 11 // the trial of a new version lasts until its windows have results
 	ConnectorTraits Feature = 11 // specifications have the traits of their connectors, and nodes advertise their connectors
+	SettlesReplaced Feature = 11 // the files of a replaced job are deleted even if that job completed no checkpoint
 )
