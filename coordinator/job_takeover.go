@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // A candidate takes over in the same log entry that ends the previous generation: the entry that completes its final checkpoint
@@ -238,7 +239,7 @@ const boundedBy = "scan.bounded"
 func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 	ends := func(s *holdfastv1.SourceSpec) map[string]string {
 		out := maps.Clone(s.GetProperties())
-		maps.DeleteFunc(out, func(k, _ string) bool { return s.GetConnector() == KafkaConnector && !strings.HasPrefix(k, boundedBy) })
+		maps.DeleteFunc(out, func(k, _ string) bool { return traits.OfSource(s).GetReadsTopics() && !strings.HasPrefix(k, boundedBy) })
 		return out
 	}
 	return a.GetConnector() == b.GetConnector() && slices.Equal(a.GetTopics(), b.GetTopics()) && a.GetTopicPattern() == b.GetTopicPattern() && maps.Equal(ends(a), ends(b))

@@ -8,9 +8,6 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// KafkaConnector is the name of Kafka's source and sink.
-const KafkaConnector = "kafka"
-
 // The properties that a sink's description shows.
 const (
 	bootstrapServers = "bootstrap.servers"

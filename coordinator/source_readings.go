@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // The readings of a job say where it began to read its Kafka topics again. They belong to its state: a restore keeps them, and a fresh
@@ -42,7 +43,7 @@ func endedAt(j jobState, checkpoint uint64) bool {
 
 // addReading gives a reading its id and appends it, if the job reads Kafka.
 func addReading(j jobState, r *holdfastv1.Reading) {
-	if !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Source.GetConnector() == KafkaConnector }) {
+	if !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return traits.OfSource(o.Source).GetReadsTopics() }) {
 		return
 	}
 	r.Id = readingID(j.JobId)
@@ -65,7 +66,7 @@ func newestReading(j jobState) *holdfastv1.Reading {
 // noteStarts adds the first splits of a source to the job's own reading. If the splits came later, or the job has no reading of its own, it adds
 // only topics that no reading names, to the newest one.
 func noteStarts(j jobState, v vertexState, first bool) {
-	if len(j.Readings) == 0 || sourceOf(j, v).GetConnector() != KafkaConnector {
+	if len(j.Readings) == 0 || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
 	}
 	to, others := newestReading(j), j.Readings
@@ -82,7 +83,7 @@ func noteStarts(j jobState, v vertexState, first bool) {
 
 // noteSeek starts a reading at the positions that a seek sets in a checkpoint. checkpoint is 0 if the job has none.
 func (m *Machine) noteSeek(j jobState, v vertexState, checkpoint uint64) {
-	if !m.Has(feature.Readings) || sourceOf(j, v).GetConnector() != KafkaConnector {
+	if !m.Has(feature.Readings) || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
 	}
 	starts := startsOf(v, j.Sought, func(*holdfastv1.Split) int64 { return notMoved })

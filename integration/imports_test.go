@@ -55,8 +55,8 @@ const engineDir = "internal/engine"
 // connectorInterfaces are the contracts of sources and sinks.
 var connectorInterfaces = []string{"clients/go/source", "clients/go/sink"}
 
-// The runner makes the Kafka sources and sinks of programs in the simple mode, so it alone of the node also imports that connector.
-const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
+// The nodes read and write Kafka for programs in the simple mode with the Go client's connector, which only these two rooms import.
+const runnerDir, kafkaDir, kafkaConnector = "stateserver/runner", "stateserver/connector/kafka", "clients/go/kafka"
 
 // The traits of old specifications depend on a duration among their properties, so that package alone of proto/ imports the parser of units.
 const traitsDir, unitsDir = "proto/traits", "internal/flinkunits"
@@ -289,7 +289,7 @@ func violations(f sourceFile) []string {
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
 				under(f.name, traitsDir) && rest == unitsDir ||
-				under(f.name, runnerDir) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
+				(under(f.name, runnerDir) || under(f.name, kafkaDir)) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
 				top == "stateserver" && slices.Contains(connectorInterfaces, rest)
 			if !inside {
 				bad("imports %s; %s may import %s", imp, top, strings.Join(append([]string{top}, allowed...), ", "))

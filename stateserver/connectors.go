@@ -18,14 +18,6 @@ func (s *Server) MayUse(ctx context.Context, job string, properties map[string]s
 	return failure.Status(access.RequireNeeds(ctx, job, connector.Needs{Secrets: s.cfg.Connectors.Env.Secrets.Named(properties), Places: places}))
 }
 
-// Secrets replaces the references to secrets in properties, if the named job may use those secrets.
-func (s *Server) Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error) {
-	if err := s.MayUse(ctx, job, properties); err != nil {
-		return nil, err
-	}
-	return s.cfg.Connectors.Env.Secrets.Resolve(properties)
-}
-
 // Source opens a source for the named job, if the job may use its secrets and places.
 func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error) {
 	table := s.cfg.Connectors

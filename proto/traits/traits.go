@@ -11,15 +11,33 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// OfSource returns the traits of a source. The result is nil for a nil source, and for one that the connectors of the nodes do not read. It
+// OfSource returns the traits of a source. The result is nil for a nil source, and for one that the nodes have no connector for. It
 // must not be changed.
 func OfSource(s *holdfastv1.SourceSpec) *holdfastv1.SourceTraits {
 	if s.GetTraits() != nil {
 		return s.Traits
 	}
-	if s.GetConnector() != "filesystem" {
-		return nil
+	switch s.GetConnector() {
+	case "kafka":
+		return &holdfastv1.SourceTraits{ReadsTopics: true, Bounded: s.Properties["scan.bounded.mode"] != ""}
+	case "filesystem":
+		return ofOldFileSource(s)
 	}
+	return nil
+}
+
+// Ends reports whether a source is known to end. That includes the sources that the clients bring for examples and tests.
+func Ends(s *holdfastv1.SourceSpec) bool {
+	switch s.GetConnector() {
+	case "file", "given":
+		return true
+	case "datagen":
+		return s.GetProperties()["records"] != "0"
+	}
+	return OfSource(s).GetBounded()
+}
+
+func ofOldFileSource(s *holdfastv1.SourceSpec) *holdfastv1.SourceTraits {
 	watch := s.Properties["source.monitor-interval"]
 	interval, _ := flinkunits.ParseDuration(watch) // the connector refuses an invalid interval
 	return &holdfastv1.SourceTraits{
@@ -47,6 +65,13 @@ func OfDescribedSink(d *holdfastv1.SinkDescription) *holdfastv1.SinkTraits {
 	}
 	return ofOldSink(d.GetConnector(), nil)
 }
+
+// OfNamedSink returns the traits that a connector's name implies, for code that shapes a job before the job has traits. The result is nil for
+// every connector after 0.2.0.
+func OfNamedSink(connector string) *holdfastv1.SinkTraits { return ofOldSink(connector, nil) }
+
+// WritesTopics reports whether a sink with these traits, which may be nil, writes records to Kafka topics.
+func WritesTopics(t *holdfastv1.SinkTraits) bool { return t != nil && !t.Gathered }
 
 func ofOldSink(connector string, properties map[string]string) *holdfastv1.SinkTraits {
 	switch connector {

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
@@ -241,7 +242,7 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 // which has the operators was, else of the last job of the name. While hosts of earlier builds take submissions, too, which
 // would not do the same, nothing is said.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
-	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Sink.GetConnector() == coordinator.KafkaConnector }) {
+	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil
 	}
 	last, err := j.ofLeader(ctx, spec.Name)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -49,8 +50,9 @@ type Source interface {
 	Kind
 	// Traits describes the source of a specification, without any I/O. The specification need not have passed Check. The result is not nil.
 	Traits(Spec) *holdfastv1.SourceTraits
-	// Open returns the source of a specification that has passed Check. The values of its records are rows.
-	Open(context.Context, Spec, *Env) (source.Stateful, error)
+	// Open returns the source of a specification that has passed Check. Unless the source reads topics, it is a [source.Stateful] whose
+	// records are rows.
+	Open(context.Context, Spec, *Env) (source.Source, error)
 }
 
 // Sink is a kind of exactly-once sink.
@@ -61,6 +63,25 @@ type Sink interface {
 	// Open returns the target of one sink id. It need not connect yet.
 	Open(context.Context, Assignment, Spec, *Env) (publish.Target, error)
 }
+
+// Direct is a sink that subtasks can also write themselves, with a weaker guarantee than exactly once.
+type Direct interface {
+	// OpenDirect returns the sink and, if the specification has a format, the function that applies that format.
+	OpenDirect(context.Context, Spec, DirectOptions, *Env) (sink.Sink, Encode, error)
+}
+
+// DirectOptions describe the job that opens a [Direct] sink.
+type DirectOptions struct {
+	Guarantee sink.DeliveryGuarantee
+	// MayUse returns an error unless the job may use the places and the secrets of the sink. The sink calls it before any I/O.
+	MayUse func([]Place) error
+	// Stop ends the job's program, after an error that is not the fault of a single record.
+	Stop func(error)
+	Log  *slog.Logger
+}
+
+// Encode replaces the rows in a record's key and value with their encoding. It may be called concurrently.
+type Encode func(*sink.Record) error
 
 // Prober is a sink that looks at its target when a job is submitted (rule K9).
 type Prober interface {

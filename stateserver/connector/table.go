@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -143,4 +144,13 @@ func (t *Table) OpenSink(ctx context.Context, a Assignment, spec *holdfastv1.Sin
 		return nil, err
 	}
 	return k.Open(ctx, a, sinkSpec(spec), t.Env)
+}
+
+// OpenDirect returns a sink that subtasks write themselves. See [Direct].
+func (t *Table) OpenDirect(ctx context.Context, spec Spec, options DirectOptions) (sink.Sink, Encode, error) {
+	direct, ok := t.Sinks[spec.Connector].(Direct)
+	if !ok {
+		return nil, nil, fmt.Errorf("the connector %.64q supports only the guarantee exactly-once", spec.Connector)
+	}
+	return direct.OpenDirect(ctx, spec, options, t.Env)
 }

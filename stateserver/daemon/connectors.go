@@ -14,7 +14,7 @@ import (
 func newConnectors(env *connector.Env, delivery *program.Sink, added ...connector.Entry) (*connector.Table, error) {
 	own := []connector.Entry{
 		{Name: "filesystem", Source: filesource.Connector{}, Sink: filesink.Sink{}},
-		{Name: "kafka", Sink: kafka.NewSink()},
+		{Name: "kafka", Source: kafka.Source{}, Sink: kafka.NewSink()},
 		{Name: "postgres", Sink: postgres.Sink{}},
 		{Name: "program", Sink: delivery},
 	}

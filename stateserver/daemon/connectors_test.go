@@ -56,10 +56,12 @@ func TestConnectors_OldNamesImplyTheSameTraits(t *testing.T) {
 				t.Errorf("the sink %v has the traits %v, but its name implies %v", sink, written, traits.OfSink(sink))
 			}
 		}
-		source := &holdfastv1.SourceSpec{Connector: "filesystem", Properties: properties}
-		written := table.SourceTraits(connector.Spec{Connector: source.Connector, Properties: properties})
-		if !proto.Equal(written, traits.OfSource(source)) {
-			t.Errorf("the source %v has the traits %v, but its name implies %v", source, written, traits.OfSource(source))
+		for _, name := range []string{"filesystem", "kafka"} {
+			source := &holdfastv1.SourceSpec{Connector: name, Properties: properties}
+			written := table.SourceTraits(connector.Spec{Connector: source.Connector, Properties: properties})
+			if !proto.Equal(written, traits.OfSource(source)) {
+				t.Errorf("the source %v has the traits %v, but its name implies %v", source, written, traits.OfSource(source))
+			}
 		}
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
@@ -39,7 +39,7 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf) (warnings []string) {
 	for _, o := range spec.Operators {
 		k := o.Sink
-		if k.GetConnector() != coordinator.KafkaConnector || !takes && !connector.Published(k) {
+		if !traits.WritesTopics(traits.OfSink(k)) || !takes && !connector.Published(k) {
 			continue
 		}
 		old := firstSink(o.Uid, before)
@@ -65,7 +65,7 @@ func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf)
 
 func firstSink(uid string, before []SinksOf) *holdfastv1.SinkSpec {
 	for _, sinks := range before {
-		if k := sinks(uid); k.GetConnector() == coordinator.KafkaConnector {
+		if k := sinks(uid); traits.WritesTopics(traits.OfSink(k)) {
 			return k
 		}
 	}

@@ -32,12 +32,6 @@ type Node interface {
 	DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error)
 	// MayRun returns a gRPC status unless the caller may run the named job. The stream ends if the caller later loses that permission.
 	MayRun(ctx context.Context, job string) error
-	// Secrets resolves the references to secrets in Kafka properties, for a job that the caller may run.
-	//
-	// # Errors
-	//
-	// A gRPC status if the job may not use a secret, and another error if the node does not have it.
-	Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error)
 	// Source returns a source of one of the node's connectors. Its errors are a gRPC status if the job may not use the source's places,
 	// and another error if the specification is invalid.
 	Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // sink adds a step that writes to Kafka or to another connector.
@@ -24,24 +25,27 @@ func (b *planner) sink(step rounds.Step, s *simplev1.Step, arguments []chain.Inp
 		b.graph.Sink(step, in, connectorSink(c, step.UID), func(r row, to *sink.Record) error { return serialize(row{Key: r.Key, Value: r.Value}, to) })
 		return nil
 	}
-	if k := s.GetKafkaSink(); k.GetProperties()[chain.FormatProperty] != "" && guarantees[k.GetGuarantee()] != sink.ExactlyOnce {
-		to, err := b.encodingSink(k)
-		if err == nil {
-			b.graph.Sink(step, in, to, to.serialize)
-		}
+	to, encode, err := b.kafkaSink(s.GetKafkaSink())
+	if err != nil {
 		return err
 	}
-	to, err := b.kafkaSink(s.GetKafkaSink())
-	if err == nil {
+	if encode == nil {
 		b.graph.Sink(step, in, to, serialize)
+		return nil
 	}
-	return err
+	b.graph.Sink(step, in, to, func(r row, record *sink.Record) error {
+		if err := serialize(r, record); err != nil {
+			return err
+		}
+		return encode(record)
+	})
+	return nil
 }
 
 // connectorSink returns the sink of the operator with the given uid. Its properties are validated with the submission.
 func connectorSink(c *simplev1.ConnectorSink, uid string) sink.Sink {
 	s := chain.ConnectorSink{Connector: c.GetConnector(), Target: c.GetTarget(), Properties: c.GetProperties()}
-	if s.Connector == chain.ProgramConnector {
+	if traits.OfNamedSink(s.Connector).GetInProgram() {
 		s.Target = uid
 	}
 	return s
@@ -52,14 +56,17 @@ func (b *planner) letterSink(k *simplev1.KafkaSink, c *simplev1.ConnectorSink) (
 	switch {
 	case k != nil && c != nil:
 		return nil, errors.New("only one of dead_letters and dead_letter_rows may be set")
-	case c.GetConnector() == chain.ProgramConnector:
+	case traits.OfNamedSink(c.GetConnector()).GetInProgram():
 		return nil, errors.New("dead letters cannot go to a sink of the program; use files, PostgreSQL or Kafka")
 	case c != nil:
 		return connectorSink(c, ""), nil
 	case k == nil:
 		return nil, nil
 	}
-	to, err := b.kafkaSink(k)
+	to, encode, err := b.kafkaSink(k)
+	if err == nil && encode != nil {
+		err = errors.New("the sink must not have a format, because dead letters keep the bytes that were read")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("dead letters: %w", err)
 	}

@@ -39,7 +39,7 @@ func (b *planner) source(i int, s *simplev1.Step, step rounds.Step) (*stream, er
 func (b *planner) sourceOf(i int, s *simplev1.Step, uid string) (source.Source, error) {
 	switch kind := s.GetKind().(type) {
 	case *simplev1.Step_KafkaSource:
-		return b.kafkaSource(kind.KafkaSource)
+		return b.session.cfg.Node().Source(b.session.ctx, b.job, kafkaSourceSpec(kind.KafkaSource))
 	case *simplev1.Step_GivenSource:
 		return newGiven(kind.GivenSource.GetRecords())
 	case *simplev1.Step_ConnectorSource:

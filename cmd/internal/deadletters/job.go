@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -52,7 +52,7 @@ func Of(d *holdfastv1.JobDescription, newest *holdfastv1.Checkpoint, o Options) 
 		}
 		switch t := (topic{op.Sink.Topics[0], op.Sink.Properties[bootstrapServers]}); {
 		case o.Topic != "" && o.Topic != t.name, slices.Contains(j.topics, t), slices.Contains(j.Elsewhere, t.name):
-		case op.Sink.Connector == coordinator.KafkaConnector:
+		case traits.WritesTopics(traits.OfSink(op.Sink)):
 			j.topics = append(j.topics, t)
 		default:
 			j.Elsewhere = append(j.Elsewhere, t.name)
@@ -96,7 +96,7 @@ func (j *Job) sourceOf(topic string) *holdfastv1.Operator {
 
 func reads(o *holdfastv1.Operator, topic string) bool {
 	s := o.GetSource()
-	return s.GetConnector() == coordinator.KafkaConnector && (slices.Contains(s.Topics, topic) || s.TopicPattern != "" && chain.Matches(s.TopicPattern, topic))
+	return traits.OfSource(s).GetReadsTopics() && (slices.Contains(s.Topics, topic) || s.TopicPattern != "" && chain.Matches(s.TopicPattern, topic))
 }
 
 // decodes reports whether a source has a format, so that its letters have rows instead of the bytes in its topics.

@@ -12,13 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // ProgramConnector is the connector of a sink whose committed output goes back to the program.
 const ProgramConnector = "program"
-
-// kafkaConnector is the connector of the sinks that take Kafka records instead of rows.
-const kafkaConnector = "kafka"
 
 // keyProperty names the key columns of a sink that upserts, whatever its connector.
 const keyProperty = "key"
@@ -45,7 +43,7 @@ func isConnectorSink(s sink.Sink) bool {
 		return false
 	}
 	spec, err := s.Spec()
-	return err == nil && spec.Guarantee == sink.ExactlyOnce && spec.Connector != kafkaConnector
+	return err == nil && spec.Guarantee == sink.ExactlyOnce && !traits.WritesTopics(traits.OfNamedSink(spec.Connector))
 }
 
 // hasKey reports whether a sink, which may be nil, is a connector of the nodes that replaces rows by their keys.
@@ -63,7 +61,7 @@ func Appends(s sink.Sink) bool {
 		return false
 	}
 	spec, _ := s.Spec() // isConnectorSink has already checked the error
-	return spec.Connector != ProgramConnector && !hasKey(s)
+	return !traits.OfNamedSink(spec.Connector).GetInProgram() && !hasKey(s)
 }
 
 // hasSourceState reports whether the operator is a source with an operator state.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // Sink describes an operator at which values leave the job.
@@ -94,7 +95,7 @@ type RecordOutput interface {
 // OpenSink opens a sink for this attempt.
 func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (RecordOutput, error) {
 	out, err := b.openOutput(uid, sk, spec)
-	if err != nil || spec.GetConnector() != kafkaConnector {
+	if err != nil || !traits.WritesTopics(traits.OfSink(spec)) {
 		return out, err
 	}
 	return &KafkaTimes{out: out}, nil

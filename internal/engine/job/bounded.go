@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/sinkwatch"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // progressEvery is the minimum time between two progress lines in the log.
@@ -89,7 +90,7 @@ func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) er
 		return nil
 	}
 	onlyKafka := !slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
-		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE && !sinkwatch.IsKafka(o.GetSink().GetConnector())
+		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE && !traits.WritesTopics(traits.OfSink(o.GetSink()))
 	})
 	var end endWatch
 	logged := time.Now()
@@ -126,6 +127,6 @@ func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) er
 func othersAreWritten(job *holdfastv1.JobDescription) bool {
 	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
 		!slices.ContainsFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {
-			return !sinkwatch.IsKafka(s.GetConnector()) && s.GetUnits() > 0
+			return !sinkwatch.WritesTopics(s) && s.GetUnits() > 0
 		})
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// AllBounded reports whether all sources of a job are connectors of the nodes that end by themselves.
+// AllBounded reports whether all sources of a job are connectors of the nodes, other than Kafka, that end by themselves.
 func AllBounded(spec *holdfastv1.JobSpec) bool {
 	for _, o := range spec.GetOperators() {
-		if s := o.GetSource(); s != nil && !traits.OfSource(s).GetBounded() {
+		if s := o.GetSource(); s != nil && (!traits.OfSource(s).GetBounded() || traits.OfSource(s).GetReadsTopics()) {
 			return false
 		}
 	}

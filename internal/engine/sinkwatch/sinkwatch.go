@@ -8,6 +8,7 @@ import (
 	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 const (
@@ -27,8 +28,10 @@ type Watch struct {
 	unitsSince time.Time
 }
 
-// IsKafka reports whether connector names the Kafka connector. A program waits only a limited time for Kafka output.
-func IsKafka(connector string) bool { return connector == "" || connector == "kafka" }
+// WritesTopics reports whether a sink writes to Kafka. A program waits for such output only while it makes progress.
+func WritesTopics(s *holdfastv1.SinkDescription) bool {
+	return s.GetConnector() == "" || traits.WritesTopics(traits.OfDescribedSink(s)) // early nodes name no connector, and have only Kafka
+}
 
 // Stopped returns a sink that has needed a person's intervention for several seconds, or nil.
 func (w *Watch) Stopped(job *holdfastv1.JobDescription, now time.Time) *holdfastv1.SinkDescription {
@@ -52,7 +55,7 @@ func (w *Watch) Stopped(job *holdfastv1.JobDescription, now time.Time) *holdfast
 func (w *Watch) WaitsForKafka(job *holdfastv1.JobDescription, now time.Time) bool {
 	var units uint32
 	for _, s := range job.GetSinks() {
-		if IsKafka(s.GetConnector()) {
+		if WritesTopics(s) {
 			units += s.GetUnits()
 		}
 	}

@@ -2802,7 +2802,9 @@ type SourceTraits struct {
 	// The time between two listings, or 0 if there is only one.
 	ListingIntervalMs uint64 `protobuf:"varint,4,opt,name=listing_interval_ms,json=listingIntervalMs,proto3" json:"listing_interval_ms,omitempty"`
 	// The offset of a split counts the bytes that were read.
-	CountsBytes   bool `protobuf:"varint,5,opt,name=counts_bytes,json=countsBytes,proto3" json:"counts_bytes,omitempty"`
+	CountsBytes bool `protobuf:"varint,5,opt,name=counts_bytes,json=countsBytes,proto3" json:"counts_bytes,omitempty"`
+	// The splits are partitions of Kafka topics, which can be read again from any offset.
+	ReadsTopics   bool `protobuf:"varint,6,opt,name=reads_topics,json=readsTopics,proto3" json:"reads_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2868,6 +2870,13 @@ func (x *SourceTraits) GetListingIntervalMs() uint64 {
 func (x *SourceTraits) GetCountsBytes() bool {
 	if x != nil {
 		return x.CountsBytes
+	}
+	return false
+}
+
+func (x *SourceTraits) GetReadsTopics() bool {
+	if x != nil {
+		return x.ReadsTopics
 	}
 	return false
 }
@@ -9868,13 +9877,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06traits\x18\x06 \x01(\v2\x19.holdfast.v1.SourceTraitsR\x06traits\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xce\x01\n" +
 	"\fSourceTraits\x12\x18\n" +
 	"\abounded\x18\x01 \x01(\bR\abounded\x12\x18\n" +
 	"\auntimed\x18\x02 \x01(\bR\auntimed\x12\x14\n" +
 	"\x05lists\x18\x03 \x01(\bR\x05lists\x12.\n" +
 	"\x13listing_interval_ms\x18\x04 \x01(\x04R\x11listingIntervalMs\x12!\n" +
-	"\fcounts_bytes\x18\x05 \x01(\bR\vcountsBytes\"\xe0\x02\n" +
+	"\fcounts_bytes\x18\x05 \x01(\bR\vcountsBytes\x12!\n" +
+	"\freads_topics\x18\x06 \x01(\bR\vreadsTopics\"\xe0\x02\n" +
 	"\bSinkSpec\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x12M\n" +

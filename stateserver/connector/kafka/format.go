@@ -25,6 +25,14 @@ func formatOf(spec connector.Spec) (*messageformat.Sink, error) {
 	return nil, nil
 }
 
+// placesOf returns the places that a sink's format uses. The format may be nil.
+func placesOf(format *messageformat.Sink) []connector.Place {
+	if format == nil {
+		return nil
+	}
+	return connector.RegistryPlaces(format.Registry(), format.Register)
+}
+
 // rowEncoder encodes the output of a sink that has a format.
 type rowEncoder struct {
 	format *messageformat.Sink

@@ -1,4 +1,4 @@
-// Package kafka is the connector that publishes exactly-once output to Kafka.
+// Package kafka is the connector that reads Kafka topics and writes to them.
 package kafka
 
 import (
@@ -25,10 +25,7 @@ func (*Sink) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, er
 		return nil, err
 	}
 	format, err := formatOf(spec)
-	if format == nil || err != nil {
-		return nil, err
-	}
-	return connector.RegistryPlaces(format.Registry(), format.Register), nil
+	return placesOf(format), err
 }
 
 // Open implements [connector.Sink].

@@ -6,14 +6,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // repeatedFailure returns a failure of user code that a bounded job has had twice at the same place since a time, or nil.
 func repeatedFailure(job *holdfastv1.JobDescription, since time.Time) *holdfastv1.Error {
-	if slices.ContainsFunc(job.GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Source != nil && !bounded(o.Source) }) {
+	if slices.ContainsFunc(job.GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Source != nil && !traits.Ends(o.Source) }) {
 		return nil
 	}
 	type place struct {
@@ -34,19 +33,6 @@ func repeatedFailure(job *holdfastv1.JobDescription, since time.Time) *holdfastv
 		seen[p] = true
 	}
 	return nil
-}
-
-// bounded reports whether a source is known to end.
-func bounded(s *holdfastv1.SourceSpec) bool {
-	switch s.GetConnector() {
-	case "file", "given":
-		return true
-	case "datagen":
-		return s.GetProperties()["records"] != "0"
-	case coordinator.KafkaConnector:
-		return s.GetProperties()["scan.bounded.mode"] != ""
-	}
-	return traits.OfSource(s).GetBounded()
 }
 
 // clientFrames match the frames of Holdfast's clients and of the runtimes in the stack trace of each language.

@@ -37,7 +37,7 @@ func (Source) Check(spec connector.Spec, env *connector.Env) ([]connector.Place,
 }
 
 // Open implements [connector.Source].
-func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (source.Stateful, error) {
+func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (source.Source, error) {
 	s := &ledgerSource{spec: spec, env: env}
 	if err := settings.Fill(spec.Properties, &s.settings); err != nil {
 		return nil, err

@@ -51,7 +51,7 @@ func (Connector) Check(spec connector.Spec, env *connector.Env) (places []connec
 }
 
 // Open implements connector.Source.
-func (Connector) Open(_ context.Context, spec connector.Spec, env *connector.Env) (source.Stateful, error) {
+func (Connector) Open(_ context.Context, spec connector.Spec, env *connector.Env) (source.Source, error) {
 	return newSource(spec, env)
 }
 

@@ -1,0 +1,98 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+
+	client "github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/clients/go/kafka/decoding"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+)
+
+// patternProperty is a regular expression that selects topics by their names.
+const patternProperty = "topic-pattern"
+
+// Source implements [connector.Source] with the Go client's Kafka source.
+type Source struct{}
+
+// Settings implements [connector.Source]. docs/kafka.md lists the properties.
+func (Source) Settings() []any { return nil }
+
+// Traits implements [connector.Source].
+func (Source) Traits(spec connector.Spec) *holdfastv1.SourceTraits {
+	return &holdfastv1.SourceTraits{ReadsTopics: true, Bounded: spec.Properties[stopPrefix+".mode"] != ""}
+}
+
+// Check implements [connector.Source]. Brokers need no grant, but a registry does. The source itself validates the consumer's properties.
+func (Source) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, error) {
+	if spec.Properties[patternProperty] != "" && len(spec.Topics) > 0 {
+		return nil, errors.New("a source must have either topics or a pattern, but this one has both")
+	}
+	properties, _ := messageformat.Split(spec.Properties)
+	if properties == nil {
+		return nil, nil
+	}
+	format, err := messageformat.ForSource(properties)
+	if err != nil {
+		return nil, err
+	}
+	return connector.RegistryPlaces(format.Registry(), false), nil
+}
+
+// Open implements [connector.Source]. With a format, the records are rows (rule S23). Otherwise they are the bytes in the topics.
+func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (source.Source, error) {
+	format, own := messageformat.Split(spec.Properties)
+	properties, err := clientProperties(own, env)
+	if err != nil {
+		return nil, err
+	}
+	start, err := takeOffsets(properties, startPrefix)
+	if err != nil {
+		return nil, err
+	}
+	stop, err := takeOffsets(properties, stopPrefix)
+	if err != nil {
+		return nil, err
+	}
+	pattern := take(properties, patternProperty)
+	src := client.NewTopicsSource(spec.Topics, properties)
+	if pattern != "" {
+		src = client.NewTopicPatternSource(pattern, properties)
+	}
+	if start != nil {
+		src = src.WithStartingOffsets(*start)
+	}
+	if stop != nil {
+		src = src.WithBounded(*stop)
+	}
+	if format == nil {
+		return src, nil
+	}
+	if _, err := env.Secrets.Resolve(format); err != nil { // the node lacks a secret
+		return nil, err
+	}
+	registry := env.Registry()
+	return decoding.NewSource(src, format, decoding.WithHTTPClient(registry.HTTP), decoding.WithSecrets(registry.Resolve)), nil
+}
+
+// clientProperties returns a copy of a job's properties for the Go client, with which this node connects on the job's behalf (rule S19).
+func clientProperties(given map[string]string, env *connector.Env) (client.Properties, error) {
+	properties, err := env.Secrets.Resolve(given)
+	if err != nil {
+		return nil, err
+	}
+	properties[kafkaconf.Confined] = "true"
+	properties["engine"] = string(client.Columnar)
+	return properties, nil
+}
+
+// take removes a property, and returns its value.
+func take(properties map[string]string, name string) string {
+	value := properties[name]
+	delete(properties, name)
+	return value
+}
