@@ -42,7 +42,7 @@ func TestDriver_AssignsRegionsWhole(t *testing.T) {
 	says(`no process of the program has the operator "counter"`)
 	l.wide(2, true)
 	l.pass(time.Second)
-	says("1 more streams are needed, of 5: start more processes of the program, or give each more slots")
+	says("the job needs 1 more streams, out of 5: start more processes of the program, or give each more slots")
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_CREATED)
 	l.wide(1, true)
 	l.pass(time.Second)

@@ -29,10 +29,11 @@ func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	case c == nil && checkpoint == 0 && j.LatestCompleted == 0 && (CheckpointsEnabled(j) || !everAssigned(j)):
 	case c == nil && checkpoint == 0 && j.LatestCompleted == 0:
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINTS_DISABLED,
-			fmt.Sprintf("job %q ran without checkpoints, and its state went with it", j.Spec.Name), "job_id", j.JobId)
+			fmt.Sprintf("job %q ran without checkpoints, so its state was lost when it ended", j.Spec.Name), "job_id", j.JobId)
 	case c == nil || !c.Retained:
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND,
-			fmt.Sprintf("the state of job %q (%s) at checkpoint %d is not there any more; `holdfast checkpoints` lists the checkpoints that are kept", j.Spec.Name, j.JobId, max(checkpoint, j.LatestCompleted)), "job_id", j.JobId)
+			fmt.Sprintf("the state of job %q (%s) at checkpoint %d is no longer kept; `holdfast checkpoints` lists the checkpoints that "+
+				"are kept", j.Spec.Name, j.JobId, max(checkpoint, j.LatestCompleted)), "job_id", j.JobId)
 	default:
 		r.CheckpointId, r.From.CheckpointId = c.Id, c.Id
 	}
@@ -237,7 +238,7 @@ func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *interna
 
 func stateDropped(j jobState) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
-		fmt.Sprintf("the state of job %q (%s), which is %s, is not there any more", j.Spec.Name, j.JobId, statusName(j.Status)), "job_id", j.JobId)
+		fmt.Sprintf("the state of job %q (%s), which is %s, is no longer kept", j.Spec.Name, j.JobId, statusName(j.Status)), "job_id", j.JobId)
 }
 
 // checkContinued refuses to continue a job that another job already continues. It also refuses while that other job has unpublished

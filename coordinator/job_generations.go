@@ -155,12 +155,13 @@ func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *int
 	case c.Unfit.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE:
 		why = c.Unfit.Message
 	case gone != "" && !c.Fresh:
-		why = fmt.Sprintf("generation %d of job %q has given up the state %s, and this version would begin without it", GenerationOf(cur), cur.Spec.Name, gone)
+		why = fmt.Sprintf("generation %d of job %q has dropped the state %s, so this version would start without it", GenerationOf(cur), cur.Spec.Name, gone)
 	default:
 		return nil
 	}
 	e := superseded(cur, was)
-	e.Message = fmt.Sprintf("%s. Generation %d has no process, and this version of the program stands by: `holdfast rollback %s --to %d --from-take-over` lets it continue from the state of then",
+	e.Message = fmt.Sprintf("%s. Generation %d has no process, and this version of the program stands by: `holdfast rollback %s --to %d "+
+		"--from-take-over` lets it continue from the state that it had at the take-over",
 		why, GenerationOf(cur), cur.Spec.Name, GenerationOf(was))
 	return refusal(e)
 }
@@ -218,10 +219,12 @@ func superseded(by, was jobState) *holdfastv1.Error {
 		kv = append(kv, "trial", "failed")
 	}
 	if GenerationOf(by) == GenerationOf(was) {
-		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED, fmt.Sprintf("job %q has another parallelism, and its processes join it again", name), kv...)
+		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED, fmt.Sprintf("job %q has been rescaled, so its processes must "+
+			"join it again", name), kv...)
 	}
 	return notApplied(holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED,
-		fmt.Sprintf("generation %d of job %q has replaced this version of the program, which stands by; it continues when the processes of that one are gone for a minute, or at once with `holdfast rollback %s --to %d`",
+		fmt.Sprintf("generation %d of job %q has replaced this version of the program, which stands by; this version continues once the "+
+			"newer one has had no process for a minute, or at once with `holdfast rollback %s --to %d`",
 			GenerationOf(by), name, name, GenerationOf(was)), kv...)
 }
 
@@ -247,7 +250,7 @@ func (m *Machine) makeCandidate(index uint64, j, cur jobState, timeMs int64) {
 func (m *Machine) applyGiveUpCandidate(index uint64, c *internalv1.GiveUpCandidate) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil || !IsWaitingCandidate(j) {
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "no such candidate waits"))
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "no such version is waiting to take over"))
 	}
 	m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_CANCELED, c.Reason, c.TimeMs)
 	return &internalv1.CommandResult{JobId: j.JobId}
@@ -322,9 +325,9 @@ func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv
 	case c.NewJobId == "" || m.byID[c.NewJobId] != nil:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the job id is empty or in use"))
 	case c.Reason != nil && (!FailsTrial(cur) || c.FromTakeOver && !cur.OnTrial):
-		return refusal(jobStateError(cur, "it is not on trial, or another version waits already"))
+		return refusal(jobStateError(cur, "it is not on trial, or another version is already waiting to take over"))
 	case c.FromTakeOver && !m.thenIsThere(cur):
-		return refusal(jobStateError(cur, "the state that it began from is not there any more"))
+		return refusal(jobStateError(cur, "the state that it started from is no longer kept"))
 	}
 	if e := m.checkNodes(was.Spec); e != nil {
 		return refusal(e)

@@ -189,7 +189,7 @@ func (m *Machine) applyDropKeptState(c *internalv1.DropKeptState) *internalv1.Co
 	case j == nil:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", c.JobId)))
 	case !Ended(j.Status):
-		return refusal(jobStateError(j, "its state is deleted when it has ended"))
+		return refusal(jobStateError(j, "its state can be deleted only after it has ended"))
 	}
 	m.dropState(j)
 	res := &internalv1.CommandResult{JobStatus: j.Status}

@@ -235,7 +235,8 @@ func (m *Machine) mayRescale(cur jobState, c *internalv1.RescaleJob) *holdfastv1
 		return locked(cur, fmt.Sprintf("job %q is locked, and keeps its parallelism; run `holdfast unlock %s` first", cur.Spec.Name, cur.Spec.Name))
 	case next != nil && !next.Rescales:
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
-			fmt.Sprintf("generation %d of job %q waits to take over, with the parallelism of its program; rescale the job after that", GenerationOf(next), cur.Spec.Name), "status", statusName(cur.Status))
+			fmt.Sprintf("generation %d of job %q is waiting to take over, with the parallelism that its program declares; rescale the job "+
+				"after the take-over", GenerationOf(next), cur.Spec.Name), "status", statusName(cur.Status))
 	case next != nil && IsCut(cur.Pending):
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 			fmt.Sprintf("job %q is being rescaled already; try again when `holdfast describe %s` shows the new parallelism", cur.Spec.Name, cur.Spec.Name), "status", statusName(cur.Status))

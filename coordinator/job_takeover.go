@@ -97,7 +97,8 @@ func cutOnly(j jobState) bool {
 }
 
 func needsCut(j jobState) *holdfastv1.Error {
-	return jobStateError(j, "it runs without checkpoints, and its state is on its hosts: a new version takes over once all its processes run and come to a cut. If they are gone, start the earlier version again")
+	return jobStateError(j, "it runs without checkpoints, and its state is on its hosts, so a new version can take over only while all its "+
+		"processes are running. If they are gone, start the earlier version again")
 }
 
 // stoppedAt returns when a job processed its last record: at its cut, or when it lost or failed the attempt that ran last.
@@ -250,7 +251,7 @@ func (m *Machine) applyTakeOver(index uint64, c *internalv1.TakeOver) *internalv
 	old, next := m.byID[c.ReplacesJobId], m.byID[c.JobId]
 	switch {
 	case old == nil || next == nil || !IsWaitingCandidate(next) || next.ReplacesJobId != old.JobId || Ended(old.Status):
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "no such candidate waits for this job"))
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "no such version is waiting to take over this job"))
 	case old.LatestCompleted != c.CheckpointId:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, fmt.Sprintf("the newest checkpoint of job %q is %d", old.Spec.Name, old.LatestCompleted)))
 	case old.Stopping && !IsCut(old.Pending):

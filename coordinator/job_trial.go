@@ -42,7 +42,7 @@ func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 	}
 	if next := m.CandidateOf(j); next != nil && next.Reason != nil {
 		m.endJob(0, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, // none of its subtasks ever had a token
-			Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("generation %d works after all", GenerationOf(j))), c.EndedMs)
+			Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("generation %d has passed its trial after all", GenerationOf(j))), c.EndedMs)
 	}
 }
 

@@ -27,7 +27,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	savepoint := c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 	if c.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER && !savepoint && m.Has(feature.TakeOver) {
 		if m.CandidateOf(j) == nil {
-			return "", jobStateError(j, "no new version waits to take it over")
+			return "", jobStateError(j, "no new version is waiting to take it over")
 		}
 		return "", nil
 	}

@@ -141,7 +141,8 @@ func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv
 	slices.Sort(all)
 	all = slices.Compact(all)
 	if len(all) > maxDiscarded {
-		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("%d records of checkpoint %d would be given up one by one, but the limit is %d; give up the whole checkpoint", len(all), checkpoint, maxDiscarded), "field", "records")
+		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("%d records of checkpoint %d would be discarded "+
+			"individually, but the limit is %d; discard the whole checkpoint", len(all), checkpoint, maxDiscarded), "field", "records")
 	}
 	s.Units = slices.Clone(s.Units)
 	s.Units[i] = withDiscarded(u, checkpoint, all)

@@ -23,7 +23,7 @@ func TestRecordSplits_SuspendACoPartitionedJob(t *testing.T) {
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
 	r := l.Refused(moreSplits("job", splitAt(2, 0)), incompatible)
 	d := l.M.Describe("job")
-	if len(d.Exceptions) != 1 || !strings.Contains(d.Reason.GetMessage(), `the source "source" has 1 partitions more, from in[2] on`) {
+	if len(d.Exceptions) != 1 || !strings.Contains(d.Reason.GetMessage(), `the source "source" has 1 new partitions, starting with in[2]`) {
 		t.Fatalf("described %v after %v", d, r)
 	}
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)

@@ -57,7 +57,7 @@ func maySeek(j jobState, c *internalv1.SeekSource) *holdfastv1.Error {
 	case v == nil:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("job %q has no source %s", j.Spec.Name, Quote(c.OperatorUid)), "field", "source")
 	case !v.SplitsRecorded:
-		return jobStateError(j, "its source has not said yet which splits it has")
+		return jobStateError(j, "the splits of its source have not been discovered yet")
 	case anyFinished(v):
 		return jobStateError(j, "the source has been read to its end")
 	}
@@ -68,7 +68,7 @@ func maySeek(j jobState, c *internalv1.SeekSource) *holdfastv1.Error {
 		}
 	}
 	if len(c.Positions) == 0 {
-		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "no split is to be moved", "field", "to")
+		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the request names no split to move", "field", "to")
 	}
 	return nil
 }
@@ -270,7 +270,8 @@ func movedElsewhere(j jobState, v vertexState) *holdfastv1.Error {
 		}
 	}
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE, fmt.Sprintf(
-		"source %q was read from topic %s, and reads %s now: `holdfast seek %s --source %s --to TIME` says where it continues, `holdfast resume %s --accept-gap` begins at the first offsets",
+		"source %q used to read the topic %s, and now reads %s: choose where it continues with `holdfast seek %s --source %s --to TIME`, "+
+			"or start at the first offsets with `holdfast resume %s --accept-gap`",
 		v.OperatorUid, was[0].Topic, v.Splits[0].Topic, j.Spec.Name, v.OperatorUid, j.Spec.Name),
 		"topic", v.Splits[0].Topic, "partition", fmt.Sprint(v.Splits[0].Partition), "offset", fmt.Sprint(was[0].NextOffset), "gap", "other_topic",
 		"first_offset", fmt.Sprint(v.Splits[0].GetStartOffset()))

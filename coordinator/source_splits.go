@@ -226,8 +226,9 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 		"the source %q has %d splits more, beginning with %s/%d, and this job does not read them: it is co-partitioned, so that its key groups are the partitions that it began with, and keys have moved to the new ones; stop it with a savepoint and begin a new job",
 		v.OperatorUid, len(added), added[0].Topic, added[0].Partition)
 	e := Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, m.wording(before, fmt.Sprintf(
-		"the source %q has %d partitions more, from %s[%d] on, and keys have moved to them. A co-partitioned job keeps its state by partition and does not read them. "+
-			"Stop it with a savepoint, and start the program from that with KeyBy (key_by) in place of KeyByCoPartitioned. `holdfast resume --accept-gap` continues without the new partitions",
+		"the source %q has %d new partitions, starting with %s[%d], and keys have moved to them. A co-partitioned job keeps its state by "+
+			"partition and does not read them. Stop it with a savepoint, and start the program from that savepoint with KeyBy "+
+			"(key_by) in place of KeyByCoPartitioned. `holdfast resume --accept-gap` continues without the new partitions",
 		v.OperatorUid, len(added), added[0].Topic, added[0].Partition)), "operator", v.OperatorUid)
 	if uint32(len(added)) <= v.RefusedSplits {
 		return refusal(e)

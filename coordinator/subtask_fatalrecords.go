@@ -100,7 +100,7 @@ func suspected(st subtaskState, p *holdfastv1.RecordPlace) *internalv1.Suspected
 func recordEndsAttempts(ref SubtaskRef, s *internalv1.SuspectedRecord, why *holdfastv1.Error) *holdfastv1.Error {
 	p, name := s.Record, ref.Job.Spec.Name
 	source := cmp.Or(p.OperatorUid, ref.Vertex.OperatorUid)
-	what := "its process died with it, or it took longer than a checkpoint may"
+	what := "the record killed its process, or took longer than the checkpoint timeout"
 	if why != nil {
 		what = why.Message
 	}

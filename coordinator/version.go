@@ -93,7 +93,8 @@ func requiredVersion(c *internalv1.Command) uint32 {
 func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 	switch v := requiredVersion(c); {
 	case v == 0:
-		return Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "the leader does not know this command: its build is older")
+		return Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "the leader runs an older build, which does not know "+
+			"this command")
 	case !feature.Feature(v).EnabledAt(cluster):
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
 			fmt.Sprintf("the command needs cluster version %d, the cluster is at %d", v, cluster))

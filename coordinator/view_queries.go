@@ -99,7 +99,7 @@ func (view *View) checkLive(j jobState, v StateView) *holdfastv1.Error {
 func (view *View) committedSource(j jobState, uid, name string) (s StateSource, e *holdfastv1.Error) {
 	switch {
 	case j.Candidate || j.ReplacedByJobId != "":
-		return s, jobStateError(j, "another job has its name and its state; query the job by name")
+		return s, jobStateError(j, "a newer job has taken over its name and its state; query the job by name")
 	case Ended(j.Status) && !j.StateKept:
 		return s, stateDropped(j)
 	case !Ended(j.Status) && !CheckpointsEnabled(j):

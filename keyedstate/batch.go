@@ -83,7 +83,7 @@ func (b *Batch) Grown(state int) int64 { return b.grown[state] }
 // by. What passes cannot fail on application but for size.
 func (b *Batch) check(cfg *SpaceConfig, n int, sec *Section) error {
 	if len(sec.KeyLengths) != len(sec.Ops) || len(sec.ValueLengths) != len(sec.Ops) {
-		return wrapf(ErrMalformed, "section %d: %d ops, %d key lengths, %d value lengths",
+		return wrapf(ErrMalformed, "section %d has %d ops, %d key lengths and %d value lengths, but the numbers must be equal",
 			n, len(sec.Ops), len(sec.KeyLengths), len(sec.ValueLengths))
 	}
 	si, err := cfg.StateIndex(sec.StateID)
@@ -116,7 +116,7 @@ func (b *Batch) checkOps(cfg *SpaceConfig, si, n int, sec *Section) error {
 		sum += uint64(size)
 	}
 	if sum != uint64(len(sec.Values)) {
-		return wrapf(ErrMalformed, "section %d: value lengths of %d bytes for %d bytes of values", n, sum, len(sec.Values))
+		return wrapf(ErrMalformed, "the value lengths of section %d add up to %d bytes, but its values have %d bytes", n, sum, len(sec.Values))
 	}
 	st, values, total := &cfg.States[si], sec.Values, 0
 	for i, op := range sec.Ops {
@@ -124,7 +124,7 @@ func (b *Batch) checkOps(cfg *SpaceConfig, si, n int, sec *Section) error {
 		values = values[len(value):]
 		size, err := b.checkOp(st, op, value)
 		if err == nil && size > int(cfg.MaxValueBytes) {
-			err = wrapf(ErrValueTooLarge, "%d bytes, limit %d", size, cfg.MaxValueBytes)
+			err = wrapf(ErrValueTooLarge, "it has %d bytes, but the limit is %d", size, cfg.MaxValueBytes)
 		}
 		if err != nil {
 			return fmt.Errorf("section %d, op %d: %w", n, i, err)
@@ -141,7 +141,7 @@ func (b *Batch) checkOps(cfg *SpaceConfig, si, n int, sec *Section) error {
 func (b *Batch) checkOp(st *StateConfig, op Op, value []byte) (size int, err error) {
 	if b.stored {
 		if op != OpPut {
-			return 0, wrapf(ErrMalformed, "op %d in a load", op)
+			return 0, wrapf(ErrMalformed, "a load may contain only PUT, got op %d", op)
 		}
 		return len(value), st.CheckStored(value)
 	}

@@ -75,15 +75,15 @@ func (c SpaceConfig) Normalize() (SpaceConfig, error) {
 func (c *SpaceConfig) Check() error {
 	switch {
 	case c.NumGroups == 0 || c.NumGroups > MaxNumGroups:
-		return wrapf(ErrMalformed, "%d key groups, want 1 to %d", c.NumGroups, MaxNumGroups)
+		return wrapf(ErrMalformed, "the number of key groups is %d, but must be 1 to %d", c.NumGroups, MaxNumGroups)
 	case c.Start > c.End || c.End > c.NumGroups:
-		return wrapf(ErrMalformed, "key groups [%d, %d) of %d", c.Start, c.End, c.NumGroups)
+		return wrapf(ErrMalformed, "the key groups [%d, %d) are not a valid range of %d groups", c.Start, c.End, c.NumGroups)
 	case c.MaxKeyBytes > MaxKeyBytes:
 		return wrapf(ErrMalformed, "key limit %d bytes, at most %d", c.MaxKeyBytes, MaxKeyBytes)
 	case c.MaxValueBytes > MaxValueBytes:
 		return wrapf(ErrMalformed, "value limit %d bytes, at most %d", c.MaxValueBytes, MaxValueBytes)
 	case len(c.States) > maxStates || len(c.States)*int(c.End-c.Start) > maxDirectories:
-		return wrapf(ErrMalformed, "%d states of %d key groups", len(c.States), c.End-c.Start)
+		return wrapf(ErrMalformed, "%d states with %d key groups each need too many tables", len(c.States), c.End-c.Start)
 	}
 	for i, s := range c.States {
 		if i > 0 && c.States[i-1].ID == s.ID {
@@ -99,7 +99,7 @@ func (c *SpaceConfig) Check() error {
 			return wrapf(ErrMalformed, "state %d has a TTL of %d ms, at most %d", s.ID, s.TTLMs, int64(MaxTTLMs))
 		}
 		if s.MaxBytes < 0 {
-			return wrapf(ErrMalformed, "state %d has limit %d", s.ID, s.MaxBytes)
+			return wrapf(ErrMalformed, "state %d has the invalid size limit %d", s.ID, s.MaxBytes)
 		}
 	}
 	return nil

@@ -78,12 +78,12 @@ func (c *SpaceConfig) checkKeys(lengths []uint32, keys []byte) error {
 	sum := uint64(0)
 	for _, n := range lengths {
 		if n > c.MaxKeyBytes && (sum+uint64(n) > uint64(len(keys)) || !c.rowFits(keys[sum:sum+uint64(n)])) {
-			return wrapf(ErrKeyTooLarge, "%d bytes, limit %d", n, c.MaxKeyBytes)
+			return wrapf(ErrKeyTooLarge, "the key has %d bytes, but the limit is %d", n, c.MaxKeyBytes)
 		}
 		sum += uint64(n)
 	}
 	if sum != uint64(len(keys)) {
-		return wrapf(ErrMalformed, "key lengths of %d bytes for %d bytes of keys", sum, len(keys))
+		return wrapf(ErrMalformed, "the key lengths add up to %d bytes, but the keys have %d bytes", sum, len(keys))
 	}
 	return nil
 }

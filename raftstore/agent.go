@@ -24,7 +24,8 @@ func checkRole(path string, rec identityRecord, cfg Config) error {
 	case rec.ClusterID == "" || rec.Agent == cfg.Agent:
 		return nil
 	case rec.Agent:
-		return fmt.Errorf("%w: %s is the data directory of an agent, which never has a vote: start it with --agent, or give this node another directory", ErrRole, path)
+		return fmt.Errorf("%w: %s is the data directory of an agent, which is never a voter: start it with --agent, or give this node "+
+			"another directory", ErrRole, path)
 	}
 	return fmt.Errorf("%w: %s is the data directory of a node that may have a vote: start it without --agent, or give the agent a directory of its own", ErrRole, path)
 }
@@ -47,7 +48,7 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	}
 	switch own := n.ClusterID(); {
 	case h.NodeID == n.ID():
-		return nil, fmt.Errorf("%w: this agent answers there itself", ErrWrongNode)
+		return nil, fmt.Errorf("%w: that is this agent's own address", ErrWrongNode)
 	case h.ClusterID == "":
 		return nil, fmt.Errorf("%w: %s answers there and belongs to no cluster yet", ErrNotMember, h.Name)
 	case own != "" && own != h.ClusterID:
@@ -75,9 +76,9 @@ func (n *Node) AddAgent(ctx context.Context, id, name, address string, names fun
 		}
 		switch {
 		case m.Voter:
-			return fmt.Errorf("%w: member %s at %s has a vote: give the agent %s a name, an address and a data directory of its own", ErrNameTaken, m.Name, m.Address, name)
+			return fmt.Errorf("%w: member %s at %s is a voter: give the agent %s a name, an address and a data directory of its own", ErrNameTaken, m.Name, m.Address, name)
 		case n.lookFor(ctx, m.ID, m.Address) == nil:
-			return fmt.Errorf("%w: an agent %s runs at %s: give each agent a name and a data directory of its own", ErrNameTaken, m.Name, m.Address)
+			return fmt.Errorf("%w: an agent named %s already runs at %s: give each agent a name and a data directory of its own", ErrNameTaken, m.Name, m.Address)
 		case m.ID == id:
 			continue // it has moved
 		}

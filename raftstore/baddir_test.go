@@ -47,7 +47,7 @@ func TestOpen_BadDirectories(t *testing.T) {
 		damage = "raftstore: data directory is damaged: "
 		// What the library says of it stands in parentheses.
 		unloadable = " (start raft: failed to load any existing snapshots): " + newMember
-		hole       = " (the log does not follow on a usable snapshot: log not found): " + newMember
+		hole       = " (the log does not continue from any usable snapshot: log not found): " + newMember
 		format     = "raftstore: data directory format is not supported: "
 	)
 	for _, c := range []struct {
@@ -71,9 +71,9 @@ func TestOpen_BadDirectories(t *testing.T) {
 		{"no node.json", drop("node.json"), damage + "DIR/raft.db is there but node.json is missing: " + newMember, ErrDataDirCorrupt},
 		{"no raft.db", drop("raft.db"), damage + "the log store of node # is gone, and its votes with it: " + newMember, ErrDataDirCorrupt},
 		{"raft.db empty", cutFile("raft.db", 0), damage + "the log store of node # is gone, and its votes with it: " + newMember, ErrDataDirCorrupt},
-		{"raft.db cut within its first page", cutFile("raft.db", 100), damage + "open log store DIR/raft.db: not a whole database: it is truncated: it has 100 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},
-		{"raft.db cut to two pages", cutFile("raft.db", 8192), damage + "open log store DIR/raft.db: not a whole database: it is truncated: it has 8192 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},
-		{"raft.db of garbage", put("raft.db", strings.Repeat("garbage", 10_000)), damage + "open log store DIR/raft.db: not a whole database: both of its first two pages are damaged: " + newMember, ErrDataDirCorrupt},
+		{"raft.db cut within its first page", cutFile("raft.db", 100), damage + "open log store DIR/raft.db: the file is not a complete database: it is truncated: it has 100 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},
+		{"raft.db cut to two pages", cutFile("raft.db", 8192), damage + "open log store DIR/raft.db: the file is not a complete database: it is truncated: it has 8192 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},
+		{"raft.db of garbage", put("raft.db", strings.Repeat("garbage", 10_000)), damage + "open log store DIR/raft.db: the file is not a complete database: both of its first two pages are damaged: " + newMember, ErrDataDirCorrupt},
 		{"raft.db of another node", copyFrom(other.DataDir, "raft.db"), damage + "the log store belongs to node #, but the directory belongs to node #: " + newMember, ErrDataDirCorrupt},
 		{"snapshot cut short", eachSnapshot(cutFile("state.bin", 30)), damage + "DIR/snapshots/@/state.bin: truncated after 0 bytes of state, at byte 11 of the file" + unloadable, ErrBadSnapshot},
 		{"snapshot cut within its state", eachSnapshot(cutFile("state.bin", 100)), damage + "DIR/snapshots/@/state.bin: truncated after 0 bytes of state, at byte 67 of the file" + unloadable, ErrBadSnapshot},
@@ -81,9 +81,9 @@ func TestOpen_BadDirectories(t *testing.T) {
 		{"snapshot gone", eachSnapshot(drop("state.bin")), damage + "DIR/snapshots/@/state.bin: no such file or directory" + unloadable, ErrBadSnapshot},
 		{"snapshot of garbage", eachSnapshot(put("state.bin", strings.Repeat("garbage", 1000))), damage + "DIR/snapshots/@/state.bin: not a snapshot" + unloadable, ErrBadSnapshot},
 		{"snapshot of a newer format", eachSnapshot(flip("state.bin", 8)), damage + "DIR/snapshots/@/state.bin: format version 65281, this build knows 1" + unloadable, ErrBadSnapshot},
-		{"snapshot with a wrong byte in its header", eachSnapshot(flip("state.bin", 50)), damage + "DIR/snapshots/@/state.bin: checksum of the header after 0 bytes of state, before byte 63 of the file" + unloadable, ErrBadSnapshot},
-		{"snapshot with a wrong byte", eachSnapshot(flip("state.bin", 70)), damage + "DIR/snapshots/@/state.bin: checksum of the chunk after 0 bytes of state, before byte # of the file" + unloadable, ErrBadSnapshot},
-		{"snapshot with bytes behind it", eachSnapshot(appendTo("state.bin", "more")), damage + "DIR/snapshots/@/state.bin: bytes after the end" + unloadable, ErrBadSnapshot},
+		{"snapshot with a wrong byte in its header", eachSnapshot(flip("state.bin", 50)), damage + "DIR/snapshots/@/state.bin: the checksum of the header is wrong, after 0 bytes of state and before byte 63 of the file" + unloadable, ErrBadSnapshot},
+		{"snapshot with a wrong byte", eachSnapshot(flip("state.bin", 70)), damage + "DIR/snapshots/@/state.bin: the checksum of the chunk is wrong, after 0 bytes of state and before byte # of the file" + unloadable, ErrBadSnapshot},
+		{"snapshot with bytes behind it", eachSnapshot(appendTo("state.bin", "more")), damage + "DIR/snapshots/@/state.bin: the file has extra bytes after its end" + unloadable, ErrBadSnapshot},
 		{"snapshot without its meta.json", eachSnapshot(drop("meta.json")), damage + "DIR/snapshots/@/meta.json: no such file or directory" + hole, ErrBadSnapshot},
 		{"snapshot with a meta.json of garbage", eachSnapshot(put("meta.json", "garbage")), damage + "DIR/snapshots/@/meta.json: invalid character 'g' looking for beginning of value" + hole, ErrBadSnapshot},
 		{"snapshot with a meta.json of another", eachSnapshot(copyFrom(firstSnapshot(other.DataDir), "meta.json")), damage + "DIR/snapshots/@/state.bin: it is intact, but does not match its description in meta.json" + unloadable, ErrBadSnapshot},
@@ -313,7 +313,7 @@ func TestOpen_BadSeed(t *testing.T) {
 		{"gone", drop(seedFile), "no such file or directory"},
 		{"empty", cutFile(seedFile, 0), "truncated after 0 bytes of state, at byte 0 of the file"},
 		{"of garbage", put(seedFile, "GET / HTTP/1.1"), "not a snapshot"},
-		{"with a wrong byte", flip(seedFile, 40), "checksum of the chunk after 0 bytes of state, before byte # of the file"},
+		{"with a wrong byte", flip(seedFile, 40), "the checksum of the chunk is wrong, after 0 bytes of state and before byte # of the file"},
 		{"of another file", copyFrom(otherSeed(t, file.Bytes()), seedFile), "it has index 1099511627776, but node.json says #"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

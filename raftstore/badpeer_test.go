@@ -75,7 +75,7 @@ func TestPeerPort_BadPeers(t *testing.T) {
 		{"an acceptor of an older build", home, old, kindRaft, "", "raftstore: peer refuses the connection: " + supported, errRefusedVersion},
 		{"a node that was removed", home, removed, kindRaft, "", "raftstore: node was removed from the cluster: node " + removed.ID() + " (removed) was removed from cluster " + removed.ClusterID() +
 			": start it with an empty data directory and add it as a new member", ErrRemoved},
-		{"a node without a cluster", home, waiting, kindRPC, "", "raftstore: peer has no cluster yet: node " + waiting.ID() + " (waiting) waits for its first members, or to be added", errNotReady},
+		{"a node without a cluster", home, waiting, kindRPC, "", "raftstore: peer has no cluster yet: node " + waiting.ID() + " (waiting) is waiting for the other initial members, or to be added to a cluster", errNotReady},
 	} {
 		id := c.id
 		if id == "" {
@@ -187,22 +187,22 @@ func TestHandshake_MalformedFrames(t *testing.T) {
 		{"half a body", good.String()[:20], "read body: unexpected EOF"},
 		{"HTTP", "GET / HTTP/1.1\r\n\r\n", "not a Holdfast peer connection"},
 		{"HTTP/2, as at the client port", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "not a Holdfast peer connection"},
-		{"TLS to a port without", "\x16\x03\x01\x02\x00\x01\x00\x01", "it speaks TLS, and this node's peer port has none"},
-		{"a body above the bound", changed(6, 0xff), "body of 65324 bytes"},
+		{"TLS to a port without", "\x16\x03\x01\x02\x00\x01\x00\x01", "the other node speaks TLS, but this node's peer port does not"},
+		{"a body above the bound", changed(6, 0xff), "a body of 65324 bytes is too long"},
 		{"a wrong checksum", changed(12, 'x'), "checksum"},
 		{"a field that is longer than the body", func() string {
 			var b bytes.Buffer
 			b.WriteString(frame("abcdef"))
 			b.Bytes()[frameHeader+1] = 200
 			return resum(b.Bytes())
-		}(), "field of 200 bytes in 6"},
-		{"a field cut short", func() string {
+		}(), "a field claims 200 bytes, but only 6 remain"},
+		{"a a field is truncated", func() string {
 			b := []byte(frame("abcd"))
 			b[frameHeader+1] = 3 // one byte is left for the next field
 			return resum(b)
-		}(), "field cut short"},
-		{"too few fields", frame("c", "f"), "greeting of 2 fields"},
-		{"versions of another size", frame("c", "f", "n", "t", "l", "v"), "versions of 1 bytes"},
+		}(), "a field is truncated"},
+		{"too few fields", frame("c", "f"), "the greeting has an invalid layout of 2 fields"},
+		{"versions of another size", frame("c", "f", "n", "t", "l", "v"), "the list of versions has the wrong size of 1 bytes"},
 	} {
 		_, err := readGreeting(strings.NewReader(c.bytes))
 		if want := "raftstore: bad handshake: " + c.want; err == nil || err.Error() != want || !errors.Is(err, ErrHandshake) {
@@ -210,8 +210,8 @@ func TestHandshake_MalformedFrames(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ name, bytes, want string }{
-		{"an answer of too few fields", frame("m"), "answer of 1 fields"},
-		{"an answer with half a member", frame("m", "t", "n", "c", "l", "12345678", "123456789012", "id"), "answer of 8 fields"},
+		{"an answer of too few fields", frame("m"), "the answer has an invalid layout of 1 fields"},
+		{"an answer with half a member", frame("m", "t", "n", "c", "l", "12345678", "123456789012", "id"), "the answer has an invalid layout of 8 fields"},
 	} {
 		_, err := readAnswer(strings.NewReader(c.bytes))
 		if want := "raftstore: bad handshake: " + c.want; err == nil || err.Error() != want {

@@ -45,7 +45,7 @@ const (
 	boltWholePage  = 64 << 10 // bytes up to which a page is read at once
 )
 
-var errBoltFile = errors.New("not a whole database")
+var errBoltFile = errors.New("the file is not a complete database")
 
 // checkBoltFile walks every page that the database at path uses. A file that is
 // not there, or empty, is one that bbolt makes.

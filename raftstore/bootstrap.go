@@ -105,8 +105,8 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 	tell := time.Since(f.said) > tellMissing
 	for r := range replies {
 		if r.err == nil && !f.meant(r.h) {
-			r.err = fmt.Errorf("%w: %s answers there, of cluster %s, whose first members are [%s] and not those of this node's initial-cluster: "+
-				"stop it, or correct the address", ErrWrongCluster, r.h.Name, r.h.ClusterID, recordList(r.h.Initial))
+			r.err = fmt.Errorf("%w: %s answers there and belongs to cluster %s, whose initial members [%s] differ from this node's "+
+				"initial-cluster: stop that node, or correct the address", ErrWrongCluster, r.h.Name, r.h.ClusterID, recordList(r.h.Initial))
 		}
 		// A question that was broken off tells less than the one before.
 		if ctx.Err() == nil || f.why[r.m.Name] == nil {
@@ -211,7 +211,7 @@ func (n *Node) ensureCluster(ctx context.Context) error {
 	}
 	if n.cfg.Join {
 		if n.self.record().Seed != nil {
-			return fmt.Errorf("%w: %s was made from a snapshot, which begins a cluster of its own: start it without join", ErrDataDirCorrupt, n.dir.path)
+			return fmt.Errorf("%w: %s was restored from a snapshot, so it starts a new cluster: start it without join", ErrDataDirCorrupt, n.dir.path)
 		}
 		return nil
 	}

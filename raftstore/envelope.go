@@ -58,7 +58,7 @@ func decodeEnvelope(data []byte) (cmdType uint32, payload []byte, err error) {
 	}
 	cmdType = binary.BigEndian.Uint32(data[1:5])
 	if cmdType == 0 || len(data)-envelopeHeader > MaxRarePayload {
-		return 0, nil, fmt.Errorf("%w: type %d with %d bytes", ErrBadCommand, cmdType, len(data)-envelopeHeader)
+		return 0, nil, fmt.Errorf("%w: an entry of type %d cannot have %d bytes", ErrBadCommand, cmdType, len(data)-envelopeHeader)
 	}
 	return cmdType, data[envelopeHeader:], nil
 }

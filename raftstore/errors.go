@@ -91,7 +91,7 @@ var (
 	// ErrDirNotEmpty: a snapshot is restored into a new directory only.
 	ErrDirNotEmpty = errors.New("raftstore: data directory is not empty")
 	// ErrRole: a voter cannot become an agent, nor an agent a voter.
-	ErrRole = errors.New("raftstore: an agent never has a vote")
+	ErrRole = errors.New("raftstore: an agent is never a voter")
 	// ErrNameTaken: a running member has the name, the address or the id of a new agent.
 	ErrNameTaken = errors.New("raftstore: another member has this place")
 	// ErrUnknownMember: no member has this id.

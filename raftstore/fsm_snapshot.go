@@ -71,7 +71,7 @@ func (f *fsm) Restore(r io.Reader) error {
 	// Only a clean end says that the checksum over everything fits.
 	if _, err := br.ReadByte(); !errors.Is(err, io.EOF) {
 		if err == nil {
-			err = errors.New("bytes after its end")
+			err = errors.New("the snapshot has extra bytes after its end")
 		}
 		return fmt.Errorf("read a snapshot: %w", err)
 	}

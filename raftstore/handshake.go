@@ -115,7 +115,7 @@ func (v spokenVersions) field() string {
 func readVersions(field string) (v spokenVersions, err error) {
 	b := []byte(field)
 	if len(b) != 12 {
-		return v, fmt.Errorf("%w: versions of %d bytes", ErrHandshake, len(b))
+		return v, fmt.Errorf("%w: the list of versions has the wrong size of %d bytes", ErrHandshake, len(b))
 	}
 	v.Min, v.Max, v.Cluster = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]), binary.BigEndian.Uint32(b[8:])
 	return v, nil
@@ -177,7 +177,7 @@ func readGreeting(r io.Reader) (greeting, error) {
 	}
 	// A later build may say more.
 	if len(fields) < greetingFields {
-		return greeting{}, fmt.Errorf("%w: greeting of %d fields", ErrHandshake, len(fields))
+		return greeting{}, fmt.Errorf("%w: the greeting has an invalid layout of %d fields", ErrHandshake, len(fields))
 	}
 	versions, err := readVersions(fields[5])
 	if err != nil {
@@ -209,7 +209,7 @@ func readAnswer(r io.Reader) (answer, error) {
 		return answer{}, err
 	}
 	if len(fields) < answerFields || (len(fields)-answerFields)%3 != 0 || len(fields[5]) != 8 {
-		return answer{}, fmt.Errorf("%w: answer of %d fields", ErrHandshake, len(fields))
+		return answer{}, fmt.Errorf("%w: the answer has an invalid layout of %d fields", ErrHandshake, len(fields))
 	}
 	versions, err := readVersions(fields[6])
 	if err != nil {
@@ -230,14 +230,14 @@ func writeFrame(w io.Writer, code uint8, fields []string) error {
 	buf := append([]byte(frameMagic), frameVersion, code, 0, 0)
 	for _, f := range fields {
 		if len(f) > maxFrameBody {
-			return fmt.Errorf("%w: field of %d bytes", ErrHandshake, len(f))
+			return fmt.Errorf("%w: a field of %d bytes is too long", ErrHandshake, len(f))
 		}
 		buf = binary.BigEndian.AppendUint16(buf, uint16(len(f)))
 		buf = append(buf, f...)
 	}
 	body := len(buf) - frameHeader
 	if body > maxFrameBody {
-		return fmt.Errorf("%w: body of %d bytes", ErrHandshake, body)
+		return fmt.Errorf("%w: a body of %d bytes is too long", ErrHandshake, body)
 	}
 	binary.BigEndian.PutUint16(buf[6:8], uint16(body))
 	buf = binary.BigEndian.AppendUint32(buf, crc32.Checksum(buf, castagnoli))
@@ -252,7 +252,7 @@ func readFrame(r io.Reader) (code uint8, fields []string, err error) {
 		return 0, nil, fmt.Errorf("%w: read header: %w", ErrHandshake, err)
 	}
 	if head[0] == tlsHandshake && head[1] == 3 {
-		return 0, nil, fmt.Errorf("%w: it speaks TLS, and this node's peer port has none", ErrHandshake)
+		return 0, nil, fmt.Errorf("%w: the other node speaks TLS, but this node's peer port does not", ErrHandshake)
 	}
 	if string(head[:4]) != frameMagic {
 		return 0, nil, fmt.Errorf("%w: not a Holdfast peer connection", ErrHandshake)
@@ -262,7 +262,7 @@ func readFrame(r io.Reader) (code uint8, fields []string, err error) {
 	}
 	n := int(binary.BigEndian.Uint16(head[6:8]))
 	if n > maxFrameBody {
-		return 0, nil, fmt.Errorf("%w: body of %d bytes", ErrHandshake, n)
+		return 0, nil, fmt.Errorf("%w: a body of %d bytes is too long", ErrHandshake, n)
 	}
 	rest := make([]byte, n+4)
 	if _, err := io.ReadFull(r, rest); err != nil {
@@ -280,11 +280,11 @@ func splitFields(body []byte) ([]string, error) {
 	var fields []string
 	for len(body) > 0 {
 		if len(body) < 2 {
-			return nil, fmt.Errorf("%w: field cut short", ErrHandshake)
+			return nil, fmt.Errorf("%w: a field is truncated", ErrHandshake)
 		}
 		n := int(binary.BigEndian.Uint16(body))
 		if n > len(body)-2 {
-			return nil, fmt.Errorf("%w: field of %d bytes in %d", ErrHandshake, n, len(body)-2)
+			return nil, fmt.Errorf("%w: a field claims %d bytes, but only %d remain", ErrHandshake, n, len(body)-2)
 		}
 		fields = append(fields, string(body[2:2+n]))
 		body = body[2+n:]

@@ -202,7 +202,7 @@ func (i *identity) judge(g greeting) (answerCode, string) {
 		return answerOK, ""
 	}
 	if rec.ClusterID == "" {
-		return answerNotReady, fmt.Sprintf("node %s (%s) waits for its first members, or to be added", rec.NodeID, i.name)
+		return answerNotReady, fmt.Sprintf("node %s (%s) is waiting for the other initial members, or to be added to a cluster", rec.NodeID, i.name)
 	}
 	if g.ClusterID != rec.ClusterID {
 		return answerWrongCluster, fmt.Sprintf("node %s (%s) belongs to cluster %s, but the caller belongs to %q: correct the address if it leads to the wrong node; "+

@@ -136,7 +136,7 @@ func (n *Node) startRaft() error {
 func newRaft(rc *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, trans raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			r, err = nil, fmt.Errorf("the log does not follow on a usable snapshot: %v", p)
+			r, err = nil, fmt.Errorf("the log does not continue from any usable snapshot: %v", p)
 		}
 	}()
 	r, err = raft.NewRaft(rc, fsm, logs, stable, snaps, trans)

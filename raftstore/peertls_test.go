@@ -256,7 +256,7 @@ func TestPeerTLS_ToPlaintext(t *testing.T) {
 	if err := s.dial(t, plain, kindRaft); err == nil || !strings.Contains(err.Error(), "it ended the TLS handshake; perhaps it has no TLS") {
 		t.Errorf("the dialer is told %v", err)
 	}
-	waitFor(t, "the node to log it", func() bool { return log.has("it speaks TLS, and this node's peer port has none") })
+	waitFor(t, "the node to log it", func() bool { return log.has("the other node speaks TLS, but this node's peer port does not") })
 	mustAppend(t, "goes on", plain)
 }
 

@@ -134,9 +134,9 @@ func (q *proposer) enqueue(p *proposal) error {
 	case q.closed:
 		return withClass(NotApplied, ErrShutdown)
 	case len(q.open) >= q.maxCount:
-		return fmt.Errorf("%w: %d of at most %d", ErrOverloaded, len(q.open), q.maxCount)
+		return fmt.Errorf("%w: %d proposals are waiting, and at most %d are allowed", ErrOverloaded, len(q.open), q.maxCount)
 	case q.bytes+int64(len(p.data)) > q.maxBytes:
-		return fmt.Errorf("%w: %d bytes and %d more, at most %d", ErrOverloaded, q.bytes, len(p.data), q.maxBytes)
+		return fmt.Errorf("%w: %d bytes are waiting and this proposal has %d, but at most %d are allowed", ErrOverloaded, q.bytes, len(p.data), q.maxBytes)
 	}
 	q.queue = append(q.queue, p)
 	q.open[p] = struct{}{}
@@ -184,7 +184,7 @@ func (q *proposer) handOver() {
 		q.mu.Unlock()
 		for _, p := range batch {
 			if err := context.Cause(p.ctx); err != nil {
-				q.finish(p, nil, 0, withClass(NotApplied, fmt.Errorf("raftstore: given up in the queue: %w", err)))
+				q.finish(p, nil, 0, withClass(NotApplied, fmt.Errorf("raftstore: the proposal was cancelled while it was queued: %w", err)))
 				continue
 			}
 			// The channel has room for all that may be open.

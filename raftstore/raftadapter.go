@@ -111,7 +111,7 @@ func (s *shell) applyAll(logs []*raft.Log, results []any) error {
 		return nil
 	}
 	if applied, _ := s.applied.get(); logs[0].Index <= applied {
-		return fmt.Errorf("entry %d comes after %d was applied", logs[0].Index, applied)
+		return fmt.Errorf("entry %d arrived after entry %d was applied", logs[0].Index, applied)
 	}
 	entries := make([]Entry, 0, len(logs))
 	places := make([]int, 0, len(logs))

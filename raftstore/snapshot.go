@@ -47,7 +47,7 @@ type snapshotWriter struct {
 
 func newSnapshotWriter(out io.Writer, h snapshotHeader) (*snapshotWriter, error) {
 	if len(h.ClusterID) > 255 {
-		return nil, fmt.Errorf("%w: cluster id of %d bytes", ErrBadSnapshot, len(h.ClusterID))
+		return nil, fmt.Errorf("%w: the cluster id has the invalid length of %d bytes", ErrBadSnapshot, len(h.ClusterID))
 	}
 	head := append([]byte(snapshotMagic), 0, snapshotVersion, byte(len(h.ClusterID)))
 	head = append(head, h.ClusterID...)
@@ -162,7 +162,7 @@ func (r *snapshotReader) check(part string) error {
 		return err
 	}
 	if got := binary.BigEndian.Uint32(b[:]); got != want {
-		return fmt.Errorf("%w: checksum of the %s after %d bytes of state, before byte %d of the file", ErrBadSnapshot, part, r.total, r.at)
+		return fmt.Errorf("%w: the checksum of the %s is wrong, after %d bytes of state and before byte %d of the file", ErrBadSnapshot, part, r.total, r.at)
 	}
 	r.last = want
 	return nil
@@ -195,7 +195,7 @@ func (r *snapshotReader) next() ([]byte, error) {
 		return nil, r.end()
 	}
 	if n > maxChunk {
-		return nil, fmt.Errorf("%w: chunk of %d bytes", ErrBadSnapshot, n)
+		return nil, fmt.Errorf("%w: a chunk has the invalid size of %d bytes", ErrBadSnapshot, n)
 	}
 	if int(n) > cap(r.space) {
 		r.space = make([]byte, n)
@@ -224,7 +224,7 @@ func (r *snapshotReader) end() error {
 		return fmt.Errorf("%w: %d bytes of state, but the trailer says %d", ErrBadSnapshot, r.total, total)
 	}
 	if _, err := r.in.ReadByte(); err != io.EOF {
-		return fmt.Errorf("%w: bytes after the end", ErrBadSnapshot)
+		return fmt.Errorf("%w: the file has extra bytes after its end", ErrBadSnapshot)
 	}
 	return io.EOF
 }

@@ -101,13 +101,13 @@ func (s *Server) Ready() error {
 	}
 	if leader == id {
 		if !s.lead.Leads() {
-			return errors.New("this node was elected and has not yet applied all that its predecessors committed")
+			return errors.New("this node was just elected, and has not yet applied all entries that earlier leaders committed")
 		}
 		return nil
 	}
 	goal, ok := s.progress.goal(leader)
 	if !ok {
-		return fmt.Errorf("this node has not yet heard from the leader %s how far the log goes", leader)
+		return fmt.Errorf("this node has not yet learned the commit index from the leader %s", leader)
 	}
 	if applied := s.node.AppliedIndex(); applied < goal {
 		return fmt.Errorf("this node is catching up: it has applied index %d, and the leader has applied %d", applied, goal)
@@ -125,7 +125,7 @@ func (s *Server) cutOff() bool {
 
 func cutOffError() *holdfastv1.Error {
 	e := failure.NoLeader()
-	e.Message = "this node has heard of no leader for half the session timeout; resume at another one"
+	e.Message = "this node has had no leader for half the session timeout; resume on another node"
 	return e
 }
 
@@ -176,6 +176,6 @@ func (s *Server) awaitCaughtUp(ctx context.Context) *holdfastv1.Error {
 	case <-s.ctx.Done():
 	}
 	e := failure.NoLeader()
-	e.Message = "this node has just started and has not caught up; resume at another one"
+	e.Message = "this node has just started and has not caught up; resume on another node"
 	return e
 }

@@ -65,7 +65,7 @@ func (d *Driver) Missing(now time.Time, view *coordinator.View, jobID string) st
 }
 
 func moreSlots(missing, all int) string {
-	return fmt.Sprintf("%d more streams are needed, of %d: start more processes of the program, or give each more slots", missing, all)
+	return fmt.Sprintf("the job needs %d more streams, out of %d: start more processes of the program, or give each more slots", missing, all)
 }
 
 func (d *Driver) anyStream(now time.Time, job string) bool {

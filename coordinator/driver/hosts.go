@@ -99,7 +99,7 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 		why := ""
 		switch {
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && d.leftSilentHost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}):
-			why = fmt.Sprintf("its host %s is silent, and its process has come to another node", st.NodeId)
+			why = fmt.Sprintf("its host %s is silent, and its process has connected to another node", st.NodeId)
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
 			why = d.lost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && v.Region != 0 && d.silent(now, st.NodeId) && !coordinator.FinishedForGood(j)(v, st):
@@ -195,7 +195,7 @@ func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 		return ""
 	}
 	if now.Sub(first) >= d.graceOf(now, ref) {
-		return fmt.Sprintf("its stream ended and did not come back in %s", d.cfg.ReconnectGrace)
+		return fmt.Sprintf("its stream ended and did not reconnect within %s", d.cfg.ReconnectGrace)
 	}
 	return ""
 }

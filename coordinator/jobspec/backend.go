@@ -55,7 +55,8 @@ func checkOptions(b *holdfastv1.StateBackend) *holdfastv1.Error {
 		bytes += len(k) + len(v)
 	}
 	if len(b.Options) > maxBackendOptions || bytes > maxOptionBytes {
-		return invalid("state_backend.options", fmt.Sprintf("%d options of %d bytes for the state backend %q, at most %d of %d bytes are allowed", len(b.Options), bytes, b.Name, maxBackendOptions, maxOptionBytes))
+		return invalid("state_backend.options", fmt.Sprintf("there are %d options with %d bytes for the state backend %q, but at most %d "+
+			"options with %d bytes are allowed", len(b.Options), bytes, b.Name, maxBackendOptions, maxOptionBytes))
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func TestNormalize_Refusals(t *testing.T) {
 		"backend name": {func(s *holdfastv1.JobSpec) { s.StateBackend = &holdfastv1.StateBackend{Name: "a b"} }, `the state backend name "a b" must have 1 to 128 of the characters A-Z a-z 0-9 . _ -, and start with a letter`},
 		"many options": {func(s *holdfastv1.JobSpec) {
 			s.StateBackend = &holdfastv1.StateBackend{Name: "own", Options: map[string]string{"o": strings.Repeat("v", 5000)}}
-		}, `1 options of 5001 bytes for the state backend "own", at most 64 of 4096 bytes are allowed`},
+		}, `there are 1 options with 5001 bytes for the state backend "own", but at most 64 options with 4096 bytes are allowed`},
 		"directory without scheme": {func(s *holdfastv1.JobSpec) { s.Checkpoint.Directory = "/mnt/x" },
 			`the directory "/mnt/x" has no scheme; a mount that every node has at the same path is written file:///mnt/x`},
 		"savepoint directory": {func(s *holdfastv1.JobSpec) { s.Checkpoint.SavepointDirectory = "file:///a/../b" },

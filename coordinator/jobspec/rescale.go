@@ -84,7 +84,8 @@ func (j Running) mayHave(declared *holdfastv1.JobSpec, o *holdfastv1.Operator, p
 		source := coordinator.ChainHeads(declared.Operators)[o.Uid]
 		if splits := j.Splits[source]; in.Partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED && splits > 0 && parallelism > splits {
 			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
-				fmt.Sprintf("operator %q cannot have %d subtasks: it is co-partitioned with the source %q, which has %d partitions; use KeyBy (key_by) for more", o.Uid, parallelism, source, splits), "field", "parallelism")
+				fmt.Sprintf("operator %q cannot have %d subtasks: it is co-partitioned with the source %q, which has %d partitions; use "+
+					"KeyBy (key_by) for a higher parallelism", o.Uid, parallelism, source, splits), "field", "parallelism")
 		}
 	}
 	return nil

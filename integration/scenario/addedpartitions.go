@@ -23,10 +23,10 @@ func AddedPartitions(t *testing.T, c *harness.Cluster, backend string) {
 	c.WaitCheckpoint(cfg.Job, 0)
 	feed.Show(&cfg, all)
 	d := c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
-	if r := d.Reason; r.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE || !strings.Contains(r.GetMessage(), "has 3 partitions more") {
+	if r := d.Reason; r.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE || !strings.Contains(r.GetMessage(), "has 3 new partitions") {
 		t.Errorf("the job is suspended with %v", r)
 	}
-	if list := c.CommandLine().Must("list"); !strings.Contains(list, "has 3 partitions more") {
+	if list := c.CommandLine().Must("list"); !strings.Contains(list, "has 3 new partitions") {
 		t.Errorf("holdfast list does not say why:\n%s", list)
 	}
 	path := c.StopWithSavepoint(cfg.Job, c.CheckpointDir("savepoints"), false)

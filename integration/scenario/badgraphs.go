@@ -43,7 +43,7 @@ func BadGraphs(t *testing.T, c *harness.Cluster) {
 	connect(operators[0])
 	waits(fmt.Sprintf("no process of the program has the operator %q", harness.FlusherOperator))
 	connect(operators...)
-	waits("1 more streams are needed, of 4: start more processes of the program, or give each more slots")
+	waits("the job needs 1 more streams, out of 4: start more processes of the program, or give each more slots")
 	connect(operators...)
 	waits("")
 	mustCancel(t, c, j.id)

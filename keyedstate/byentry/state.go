@@ -64,7 +64,7 @@ func (s *State) Survey() error {
 	for i := range s.cfg.States {
 		some, err := s.look(i)
 		if err != nil {
-			return fmt.Errorf("look for what is divided in state %d: %w", s.cfg.States[i].ID, err)
+			return fmt.Errorf("look for divided lists and maps in state %d: %w", s.cfg.States[i].ID, err)
 		}
 		none[i] = !some
 	}

@@ -47,7 +47,7 @@ func readHeader(rr *recordReader) error {
 		return wrapf(ErrCorruptSnapshot, "not a snapshot of keyed state")
 	}
 	if format := p.u32(); !p.done() || format != snapshotFormat {
-		return wrapf(ErrCorruptSnapshot, "format %d, want %d", format, snapshotFormat)
+		return wrapf(ErrCorruptSnapshot, "the snapshot has format %d, but this build reads format %d", format, snapshotFormat)
 	}
 	return nil
 }
@@ -141,10 +141,10 @@ func (re *restorer) space(p *payload) error {
 		return wrapf(ErrCorruptSnapshot, "space %d: %v", sp.id, err)
 	}
 	if !sp.clean.within(c) {
-		return wrapf(ErrCorruptSnapshot, "space %d: cleaning at state %d, key group %d", sp.id, sp.clean.state, sp.clean.group)
+		return wrapf(ErrCorruptSnapshot, "space %d: the TTL cleanup is at the invalid state %d, key group %d", sp.id, sp.clean.state, sp.clean.group)
 	}
 	if last := re.last(); last != nil && (last.id >= sp.id || len(last.images) == 0) {
-		return wrapf(ErrCorruptSnapshot, "space %d after %d", sp.id, last.id)
+		return wrapf(ErrCorruptSnapshot, "space %d comes after space %d, which is out of order", sp.id, last.id)
 	}
 	re.spaces = append(re.spaces, sp)
 	return nil

@@ -8,12 +8,12 @@ import (
 func (re *restorer) place(p *payload) (*restoredSpace, *placed, error) {
 	sp := re.last()
 	if sp == nil || len(sp.images) == 0 {
-		return nil, nil, wrapf(ErrCorruptSnapshot, "table outside an image")
+		return nil, nil, wrapf(ErrCorruptSnapshot, "a table record is outside any image")
 	}
 	stateID, group := p.u32(), p.u32()
 	si, err := sp.cfg.StateIndex(stateID)
 	if err != nil || group < sp.cfg.Start || group >= sp.cfg.End {
-		return nil, nil, wrapf(ErrCorruptSnapshot, "space %d: table of state %d, key group %d", sp.id, stateID, group)
+		return nil, nil, wrapf(ErrCorruptSnapshot, "space %d has no table for state %d, key group %d", sp.id, stateID, group)
 	}
 	im := &sp.images[len(sp.images)-1]
 	pl := placed{state: si, group: int(group - sp.cfg.Start)}
@@ -74,11 +74,11 @@ func (re *restorer) ref(p *payload) error {
 	}
 	number := p.u32()
 	if !p.done() || uint64(number) >= uint64(len(sp.tables)) {
-		return wrapf(ErrCorruptSnapshot, "reference to table %d of %d", number, len(sp.tables))
+		return wrapf(ErrCorruptSnapshot, "a reference names table %d, but there are only %d", number, len(sp.tables))
 	}
 	target := sp.tables[number]
 	if target.state != pl.state || target.group != pl.group {
-		return wrapf(ErrCorruptSnapshot, "reference to table %d from another place", number)
+		return wrapf(ErrCorruptSnapshot, "a reference to table %d comes from another state or key group", number)
 	}
 	pl.table = target.table
 	pl.table.epoch = sharedEpoch
@@ -88,7 +88,7 @@ func (re *restorer) ref(p *payload) error {
 // entries adds a chunk of entries to the open table.
 func (re *restorer) entries(p *payload) error {
 	if re.open == nil {
-		return wrapf(ErrCorruptSnapshot, "entries without a table")
+		return wrapf(ErrCorruptSnapshot, "entries come before any table")
 	}
 	cfg := &re.last().cfg
 	for len(p.b) > 0 {
@@ -107,7 +107,7 @@ func (re *restorer) entries(p *payload) error {
 // insert adds an entry that the configuration allows and that is new.
 func (o *openTable) insert(cfg *keyedstate.SpaceConfig, key, value []byte) error {
 	if !cfg.KeyFits(key) || len(value) > int(cfg.MaxValueBytes) {
-		return wrapf(ErrCorruptSnapshot, "entry of %d and %d bytes", len(key), len(value))
+		return wrapf(ErrCorruptSnapshot, "an entry with a key of %d bytes and a value of %d bytes is too large", len(key), len(value))
 	}
 	if err := cfg.States[o.state].CheckStored(value); err != nil {
 		return wrapf(ErrCorruptSnapshot, "%v", err)
@@ -115,16 +115,16 @@ func (o *openTable) insert(cfg *keyedstate.SpaceConfig, key, value []byte) error
 	hash := keyedstate.HashKey(key)
 	if !cfg.CoPartitioned {
 		if g, err := cfg.OwnGroup(hash); err != nil || g != o.group {
-			return wrapf(ErrCorruptSnapshot, "key in a foreign key group")
+			return wrapf(ErrCorruptSnapshot, "a key is in the wrong key group")
 		}
 	}
 	slot, _, found := o.table.find(uint32(hash), key)
 	if found {
-		return wrapf(ErrCorruptSnapshot, "key twice in a table")
+		return wrapf(ErrCorruptSnapshot, "a table has the same key twice")
 	}
 	o.table.insert(slot, uint32(hash), key, value)
 	if o.table.logicalBytes() > maxTableBytes {
-		return wrapf(ErrCorruptSnapshot, "table above %d bytes", maxTableBytes)
+		return wrapf(ErrCorruptSnapshot, "a table has more than %d bytes", maxTableBytes)
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (re *restorer) closeTable() error {
 	o := re.open
 	re.open = nil
 	if o != nil && (uint64(o.table.entries) != o.entries || uint64(o.table.bytes) != o.bytes) {
-		return wrapf(ErrCorruptSnapshot, "table of %d entries, %d bytes where %d, %d were declared",
+		return wrapf(ErrCorruptSnapshot, "a table has %d entries and %d bytes, but declares %d entries and %d bytes",
 			o.table.entries, o.table.bytes, o.entries, o.bytes)
 	}
 	return nil

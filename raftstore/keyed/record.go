@@ -106,7 +106,7 @@ func (r *recordReader) next() (typ byte, payload []byte, err error) {
 	}
 	n := int(binary.LittleEndian.Uint32(r.head[1:]))
 	if n > maxPayload {
-		return 0, nil, wrapf(ErrCorruptSnapshot, "record of %d bytes", n)
+		return 0, nil, wrapf(ErrCorruptSnapshot, "a record of %d bytes is too large", n)
 	}
 	r.buf = r.buf[:0]
 	for len(r.buf) < n {

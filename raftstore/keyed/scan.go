@@ -40,7 +40,8 @@ func scanPage(cfg *keyedstate.SpaceConfig, states []stateData, stateID uint32, a
 		return keyedstate.Page{}, keyedstate.Cursor{}, false, err
 	}
 	if limit < 1 || maxBytes < 1 {
-		return keyedstate.Page{}, keyedstate.Cursor{}, false, wrapf(keyedstate.ErrMalformed, "scan of %d entries, %d bytes", limit, maxBytes)
+		return keyedstate.Page{}, keyedstate.Cursor{}, false, wrapf(keyedstate.ErrMalformed, "a scan needs positive limits, got %d entries "+
+			"and %d bytes", limit, maxBytes)
 	}
 	limit = min(limit, MaxScanRows)
 	for g := max(after.KeyGroup, cfg.Start); g < cfg.End; g++ {

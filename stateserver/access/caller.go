@@ -76,7 +76,7 @@ func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
 	}
 	e := c.judge(need{role: Operate, job: job})
 	if e != nil {
-		e.Message = "this program is another version than the one that runs, and would take the job over: " + e.Message
+		e.Message = "this program is a different version from the running one, and would take the job over: " + e.Message
 	}
 	return e
 }

@@ -150,7 +150,7 @@ func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *hol
 	case !m.Voter:
 		return nil
 	case left.Voters == 0:
-		why = "it is the only voter; to get rid of the cluster, stop the node instead"
+		why = "it is the only voter; to remove the whole cluster, stop the node instead"
 	case left.Spare < 0:
 		why = fmt.Sprintf("only %d of the other %d voters answer, which is no majority: nothing could be written any more; start those that are down, or remove them first", left.Up, left.Voters)
 	case left.Spare == 0 && answers && !force:

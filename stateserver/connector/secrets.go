@@ -60,7 +60,7 @@ func (r Secrets) file(name string) (string, error) {
 	if filepath.IsAbs(name) {
 		below, err := filepath.Rel(r.Directory, name)
 		if err != nil {
-			return "", fmt.Errorf("the file %.100q does not lie below sink.secrets.directory", name)
+			return "", fmt.Errorf("the file %.100q is not below sink.secrets.directory", name)
 		}
 		name = below
 	}
@@ -71,13 +71,13 @@ func (r Secrets) file(name string) (string, error) {
 	defer root.Close()
 	f, err := root.Open(name)
 	if err != nil {
-		return "", fmt.Errorf("a file of sink.secrets.directory: %w", err)
+		return "", fmt.Errorf("read a file in sink.secrets.directory: %w", err)
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("a file of sink.secrets.directory: %w", err)
+		return "", fmt.Errorf("read a file in sink.secrets.directory: %w", err)
 	case len(b) > maxSecretBytes:
 		return "", fmt.Errorf("the file %.100q has more than %d bytes", name, maxSecretBytes)
 	}

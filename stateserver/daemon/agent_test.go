@@ -99,7 +99,7 @@ func TestAgent_JoinsAndLeaves(t *testing.T) {
 		t.Fatalf("the agent has a vote: %+v", m)
 	}
 	err := voter.store.AddMember(t.Context(), agent.NodeID(), agent.PeerAddress(), true)
-	if err == nil || !strings.Contains(err.Error(), "an agent never has a vote") {
+	if err == nil || !strings.Contains(err.Error(), "an agent is never a voter") {
 		t.Errorf("an agent was given a vote: %v", err)
 	}
 	require.NoError(t, agent.Close())
@@ -114,7 +114,7 @@ func TestAgent_SameNameWithAnEmptyDirectory(t *testing.T) {
 	log := &lines{}
 	second := startAgent(t, voter, "pod-0", func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 	await.Until(t, agentLimit, "the second one to say why it is not taken", func() bool {
-		return strings.Contains(log.String(), "an agent pod-0 runs at "+first.PeerAddress())
+		return strings.Contains(log.String(), "an agent named pod-0 already runs at "+first.PeerAddress())
 	}, log.String)
 	first.Kill()
 	awaitMember(t, voter, second)

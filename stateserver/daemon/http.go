@@ -106,7 +106,7 @@ func (p *httpPort) ready() (string, error) {
 	s := p.edge.Load()
 	switch {
 	case s == nil && p.waiting.Load():
-		return allWell + ": this node waits for the other first members", nil
+		return allWell + ": this node is waiting for the other initial members", nil
 	case s == nil:
 		return "", errors.New("this node is starting: it reads its log")
 	case s.AwaitsOthers():

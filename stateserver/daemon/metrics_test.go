@@ -96,7 +96,7 @@ func TestHTTP_PprofWhereAsked(t *testing.T) {
 }
 
 // TestHTTP_ReadyWhileItWaits: a node that reads its log is not ready and says why. One that
-// waits for the other first members is: who starts one after the other waits for it.
+// is waiting for the other initial members is: who starts one after the other waits for it.
 func TestHTTP_ReadyWhileItWaits(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MetricsListen = "127.0.0.1:0"
@@ -111,7 +111,7 @@ func TestHTTP_ReadyWhileItWaits(t *testing.T) {
 		t.Errorf("/readyz: %d %q", code, body)
 	}
 	p.waits()
-	if code, body := get(t, d, "/readyz"); code != http.StatusOK || body != "ok: this node waits for the other first members\n" {
+	if code, body := get(t, d, "/readyz"); code != http.StatusOK || body != "ok: this node is waiting for the other initial members\n" {
 		t.Errorf("/readyz: %d %q", code, body)
 	}
 }

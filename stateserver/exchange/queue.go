@@ -175,7 +175,7 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 		// The frame is a duplicate from a broken stream, on which its acknowledgement may have been lost too.
 		return in.answered
 	case f.number > in.received+1:
-		q.fail(fmt.Sprintf("frame %d of subtask %d came after frame %d", f.number, sender, in.received))
+		q.fail(fmt.Sprintf("frame %d of subtask %d arrived directly after frame %d", f.number, sender, in.received))
 		return 0
 	}
 	in.received = f.number

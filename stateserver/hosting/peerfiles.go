@@ -57,7 +57,7 @@ func (p peer) ReadAt(ctx context.Context, hash filestore.Hash, into []byte, offs
 	case status.Code(err) == codes.NotFound:
 		return fs.ErrNotExist
 	case err == nil && len(r.Data) != len(into):
-		return fmt.Errorf("node %s sent %d bytes, want %d", p.id, len(r.Data), len(into))
+		return fmt.Errorf("node %s sent %d bytes, but %d were requested", p.id, len(r.Data), len(into))
 	}
 	copy(into, r.GetData())
 	return err
@@ -67,7 +67,7 @@ func (p peer) ReadAt(ctx context.Context, hash filestore.Hash, into []byte, offs
 func ReadFile(store *filestore.Store, r *internalv1.ReadFileRequest) (*internalv1.ReadFileResponse, error) {
 	hash, ok := filestore.HashOf(r.Sha256)
 	if !ok || r.Length > filestore.MaxPeerRead {
-		return nil, status.Errorf(codes.InvalidArgument, "want a SHA-256 and a length of at most %d", filestore.MaxPeerRead)
+		return nil, status.Errorf(codes.InvalidArgument, "the request must have a SHA-256 and a length of at most %d", filestore.MaxPeerRead)
 	}
 	data := make([]byte, r.Length)
 	if store == nil || store.ReadAt(hash, data, r.Offset) != nil {

@@ -21,7 +21,8 @@ import (
 // NoStateNow returns the error for a read of state that no node holds at the moment.
 func NoStateNow() error {
 	return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
-		"no node has the working state of the subtask now: it waits for its operator, is being restored or has finished; try again, or read from a checkpoint"))
+		"no node has the working state of the subtask now: the subtask is waiting for a worker, is being restored or has finished; try "+
+			"again, or read from a checkpoint"))
 }
 
 // Read reads keys or a page of one subtask: from the log, from a working state of this node, or from the files of a checkpoint. Its errors

@@ -124,7 +124,8 @@ func (g *Gate) checkDecoded(size, decoded int64) error {
 }
 
 func overloaded() error {
-	return failure.Status(failure.Overloaded("this node is reading as many large requests as its memory allows; try again, or go to another node"))
+	return failure.Status(failure.Overloaded("this node is already reading as many large requests as its memory allows; try again, or use " +
+		"another node"))
 }
 
 // claim is the room that one call holds for its current message. It is safe for concurrent use.

@@ -180,11 +180,12 @@ func (n *Node) NotMember() *holdfastv1.Error {
 	e := &holdfastv1.Error{Reason: holdfastv1.ErrorReason_ERROR_REASON_NOT_A_MEMBER, Outcome: holdfastv1.Outcome_OUTCOME_NOT_APPLIED}
 	switch n.Membership() {
 	case raftstore.WasRemoved:
-		e.Message = fmt.Sprintf("node %s was removed from the cluster; use another node. To come back it must be started with --join on an empty data directory and added", n.Name())
+		e.Message = fmt.Sprintf("node %s was removed from the cluster; use another node. To return, it must be started with --join on an "+
+			"empty data directory, and then added", n.Name())
 	case raftstore.IsWaiting:
 		e.Message = fmt.Sprintf("node %s waits to be added to a cluster; on a member of it: `holdfast cluster add %s`", n.Name(), n.Address())
 		if n.IsAgent() {
-			e.Message = fmt.Sprintf("agent %s has not joined its cluster yet; its log says whom it asks and what they answer", n.Name())
+			e.Message = fmt.Sprintf("agent %s has not joined its cluster yet; its log shows which nodes it has asked, and their answers", n.Name())
 		}
 	default:
 		return nil

@@ -26,7 +26,8 @@ func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []strin
 			wrong = append(wrong, fmt.Sprintf("sink %q: %s", o.Uid, err))
 		}
 		if len(without) > 0 {
-			warnings = append(warnings, fmt.Sprintf("sink %q: %s: without effect, since exactly-once output is sent checkpoint by checkpoint, and again until it is published",
+			warnings = append(warnings, fmt.Sprintf("sink %q: %s: no effect, because exactly-once output is sent one checkpoint at a time, "+
+				"and retried until it is published",
 				o.Uid, strings.Join(without, ", ")))
 		}
 	}

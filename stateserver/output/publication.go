@@ -130,7 +130,7 @@ func (w *publication) Confirmed(ctx context.Context) (publish.Sequence, bool, er
 		err = w.p.node.WaitApplied(ctx, index)
 	}
 	if err != nil {
-		return publish.Sequence{}, false, fmt.Errorf("ask the leader how far the log is: %w", err)
+		return publish.Sequence{}, false, fmt.Errorf("ask the leader for its commit index: %w", err)
 	}
 	s, ok := w.Sequence()
 	return s, ok, nil

@@ -41,7 +41,7 @@ func TestCheckSinkProperties_AllAtOnce(t *testing.T) {
 		sinkOf("a", map[string]string{"linger.ms": "5", "retries": "3"}), sinkOf("b", map[string]string{"partitioner": "murmur2"}),
 	}}
 	warnings, e := CheckProperties(spec, 3)
-	if e != nil || len(warnings) != 1 || !strings.HasPrefix(warnings[0], `sink "a": linger.ms, retries: without effect`) || len(spec.Operators[0].Sink.Properties) != 1 {
+	if e != nil || len(warnings) != 1 || !strings.HasPrefix(warnings[0], `sink "a": linger.ms, retries: no effect`) || len(spec.Operators[0].Sink.Properties) != 1 {
 		t.Errorf("warnings %q, %v, %v", warnings, e, spec)
 	}
 	spec.Operators[0].Sink.Properties["acks"] = "1"

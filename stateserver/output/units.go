@@ -56,7 +56,7 @@ func unitOf(u *holdfastv1.OutputUnit) publish.Unit {
 }
 
 // errNotWaiting is returned for output that was published or discarded, or that never existed.
-var errNotWaiting = errors.New("it is not waiting to be published")
+var errNotWaiting = errors.New("the output is not waiting to be published")
 
 // entry returns the entry that has a checkpoint's output, and the directory of its files.
 func (s *unitStore) entry(checkpoint uint64) (e *holdfastv1.OutputUnit, base string, err error) {

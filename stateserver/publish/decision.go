@@ -68,7 +68,8 @@ func judge(s Sequence, f Found, confirmed bool) (decision, string) {
 	case f.Marker.Closed:
 		return closed(s, *f.Marker)
 	case anotherSequence(s, *f.Marker):
-		return decision{deed: ask}, fmt.Sprintf("the marker says %d after %d, but its hash does not match this sink's output up to that unit", f.Marker.N, f.Marker.Prev)
+		return decision{deed: ask}, fmt.Sprintf("the marker names checkpoint %d after checkpoint %d, but its hash does not match this "+
+			"sink's output up to that checkpoint", f.Marker.N, f.Marker.Prev)
 	case f.Marker.N == 0 && s.OpenedUnknown && s.Published == 0:
 		return decision{deed: ask}, "its marker is still the initial one, so it is not known whether a job of another cluster has published this output since"
 	case s.Border > 0 && f.Marker.N >= s.Border:
@@ -114,7 +115,7 @@ func anotherSequence(s Sequence, m Marker) bool {
 func follow(s Sequence, m Marker) (decision, string) {
 	if m.N != s.Published {
 		if _, ok := s.unit(m.N); !ok {
-			return decision{deed: ask}, fmt.Sprintf("the marker says %d, but the sink has no such unit", m.N)
+			return decision{deed: ask}, fmt.Sprintf("the marker names checkpoint %d, but the sink has no output of that checkpoint", m.N)
 		}
 		return decision{deed: recordPublished, marker: m}, ""
 	}
@@ -124,11 +125,13 @@ func follow(s Sequence, m Marker) (decision, string) {
 	case s.Resolved != nil: // the marker already has the user's answer, which must not apply twice
 		return decision{deed: recordPublished, marker: m}, ""
 	case len(s.Units) > 0 && s.Units[0].Prev != m.N:
-		return decision{deed: ask}, fmt.Sprintf("the marker says %d, but the unit after it is missing: the next one follows %d", m.N, s.Units[0].Prev)
+		return decision{deed: ask}, fmt.Sprintf("the marker names checkpoint %d, but the output after it is missing: the next output "+
+			"follows checkpoint %d", m.N, s.Units[0].Prev)
 	case len(s.Units) > 0:
 		return decision{deed: publishUnits, units: s.Units, marker: m}, ""
 	case s.Border > 0:
-		return decision{deed: ask}, fmt.Sprintf("the marker says %d, but there is no unit up to the border %d", m.N, s.Border)
+		return decision{deed: ask}, fmt.Sprintf("the marker names checkpoint %d, but the output from there to the restored checkpoint %d "+
+			"is missing", m.N, s.Border)
 	}
 	return decision{deed: rest}, ""
 }
@@ -144,7 +147,7 @@ func finished(s Sequence, m Marker) decision {
 // closed chooses the action for a marker that closes the sink (E15). The log refuses to record that for a job that is still
 // running.
 func closed(s Sequence, m Marker) (decision, string) {
-	why := fmt.Sprintf("a restore of another job has closed the sink at %d, and what came later is abandoned", m.N)
+	why := fmt.Sprintf("another job's restore has closed the sink at checkpoint %d, and its later output is abandoned", m.N)
 	if s.Border > m.N || s.Border > 0 && anotherSequence(s, m) {
 		return decision{deed: ask}, why
 	}

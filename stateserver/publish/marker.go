@@ -47,7 +47,7 @@ func (m Marker) Text(sink string) string {
 // somebody else or to another version.
 func ParseMarker(sink string, offset int64, metadata string) (Marker, error) {
 	if len(metadata) > maxMetadata {
-		return Marker{}, fmt.Errorf("its metadata has %d bytes", len(metadata))
+		return Marker{}, fmt.Errorf("its metadata is too long: %d bytes", len(metadata))
 	}
 	var t markerText
 	if err := json.Unmarshal([]byte(metadata), &t); err != nil {

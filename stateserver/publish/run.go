@@ -39,7 +39,7 @@ func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, l
 }
 
 // errOver means that the assignment has ended.
-var errOver = errors.New("the assignment is over")
+var errOver = errors.New("the assignment has ended")
 
 // publisher is one call of Run.
 type publisher struct {

@@ -42,9 +42,9 @@ func (a *answerReader) postponed(m *simplev1.Answer) error {
 	for _, row := range m.GetPostponed() {
 		switch {
 		case !a.batch.MayPostpone || m.GetMore():
-			a.fail("it postpones records, which only the last message of an answer to a call with may_postpone may do")
+			a.fail("the answer postpones records, which is allowed only in its last message, and only if the call has may_postpone")
 		case row <= previous || int(row) >= len(a.batch.Rows):
-			a.fail("its postponed records must rise from 1 to at most %d, got %d after %d", len(a.batch.Rows)-1, row, previous)
+			a.fail("the indexes of postponed records must be ascending, from 1 to at most %d, got %d after %d", len(a.batch.Rows)-1, row, previous)
 		}
 		if a.err != nil {
 			return nil
@@ -76,7 +76,7 @@ func (a *answerReader) keyCount() int {
 func (a *answerReader) changes(c *simplev1.Changes) error {
 	state, keys, operations := int(c.GetState()), c.GetKeyIndexes(), c.GetOperations()
 	if state >= len(a.GetStates()) {
-		a.fail("it changes state %d, but the function has only %d states", state, len(a.GetStates()))
+		a.fail("the answer changes state %d, but the function has only %d states", state, len(a.GetStates()))
 		return nil
 	}
 	kind, size := a.GetStates()[state].GetKind(), valueBytes(a.GetStates()[state])
@@ -114,9 +114,9 @@ func (a *answerReader) timers(t *simplev1.Timers) (err error) {
 	keys, times, operations := t.GetKeyIndexes(), t.GetTimes(), t.GetOperations()
 	switch {
 	case len(times) != len(keys) || len(operations) != len(keys):
-		a.fail("its timers must have equally many keys, times and operations, got %d, %d and %d", len(keys), len(times), len(operations))
+		a.fail("the answer's timers must have equal numbers of keys, times and operations, got %d, %d and %d", len(keys), len(times), len(operations))
 	case len(keys) > 0 && !a.GetTimers():
-		a.fail("it changes timers, but the function is declared without timers")
+		a.fail("the answer changes timers, but the function is declared without timers")
 	}
 	a.indexes("key_indexes", keys, a.keyCount())
 	names := a.column("names", t.GetNames(), len(keys))

@@ -80,7 +80,7 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
 		if f := parts[len(parts)-1].GetFailure(); f != nil {
 			if n := c.GetRecords().GetCount(); n > 0 && f.GetRecord() >= n {
-				return in.breaks("S10", errors.New("its failure names a record that the call does not have"))
+				return in.breaks("S10", errors.New("the failure names a record that the call does not have"))
 			}
 			return &chain.Failure{
 				Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack()),
@@ -100,7 +100,8 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 func (in *instance) read(r *simplev1.Read) {
 	of := rounds.StateOfKey{State: int(r.GetState()), Key: int(r.GetKeyIndex())}
 	if !slices.Contains(in.leftOut, of) || r.MapKey != nil && in.GetStates()[of.State].GetKind() != simplev1.StateKind_STATE_KIND_MAP {
-		_ = in.breaks("S22", errors.New("it may read only the lists and maps that its call has left out, and entries only of maps"))
+		_ = in.breaks("S22", errors.New("a read may name only a list or map that its call has left out, and may ask for an entry only of a "+
+			"map"))
 		return
 	}
 	found := &simplev1.Found{Instance: in.number}
@@ -190,7 +191,8 @@ func (in *instance) notOneEach() error {
 	if in.folds {
 		return in.breaks("S15", errors.New("a fold must emit one non-null accumulator for each record, in the order of the records"))
 	}
-	return in.breaks("S21", errors.New("a window must emit each record of a call without keys once, in their order, and none in a call with keys"))
+	return in.breaks("S21", errors.New("a window's answer must emit each record once and in order if the call has no keys, and no record "+
+		"if the call has keys"))
 }
 
 // records builds the columns of a batch. It leaves out columns that no row uses.

@@ -98,7 +98,8 @@ func (s *Service) execute(x *session, plan *simplev1.Plan) {
 	defer func() {
 		if r := recover(); r != nil {
 			s.cfg.Logger.Error("a plan of the simple mode made the runner panic", "panic", r, "stack", string(debug.Stack()))
-			x.end(ending{&simplev1.End{ExitStatus: 1, Reason: "INTERNAL", Message: text(fmt.Sprintf("the node has a fault, which its log has: %v", r))}})
+			x.end(ending{&simplev1.End{ExitStatus: 1, Reason: "INTERNAL", Message: text(fmt.Sprintf("the node has hit an internal error; "+
+				"its log has the details: %v", r))}})
 		}
 	}()
 	err := run(x.working, x, plan)

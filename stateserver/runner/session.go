@@ -141,7 +141,7 @@ func (x *session) answered(a *simplev1.Answer) {
 	}
 	c.bytes, x.heldBytes = c.bytes+bytes, x.heldBytes+bytes
 	if x.heldBytes > maxAnswerBytes {
-		x.end(violation("S8", "answers have more than %d bytes", maxAnswerBytes))
+		x.end(violation("S8", "the unprocessed answers of this stream exceed %d bytes", maxAnswerBytes))
 		return
 	}
 	c.parts = append(c.parts, a)

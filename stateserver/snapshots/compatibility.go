@@ -100,7 +100,8 @@ func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Opera
 // tooEarly refuses what hosts of an older build would not convert.
 func tooEarly(kind, uid, name string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
-		fmt.Sprintf("%s %q of operator %q has another type or TTL in the snapshot than in the job, which needs this release on every node", kind, name, uid), "operator_uid", uid, "state_name", name)
+		fmt.Sprintf("%s %q of operator %q has another type or TTL in the snapshot than in the job, which is possible only once every node "+
+			"runs this release", kind, name, uid), "operator_uid", uid, "state_name", name)
 }
 
 func nonRestored(what string, kv ...string) *holdfastv1.Error {
@@ -145,7 +146,8 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	what := ""
 	switch {
 	case wasByPartition && !isByPartition && !feature.LeavePartitioning.EnabledAt(cluster):
-		what = "is partitioned by the partition of the source (co-partitioned) in the snapshot, and by the hash of the key in the job, which needs this release on every node"
+		what = "is partitioned by the partition of the source (co-partitioned) in the snapshot, and by the hash of the key in the job, " +
+			"which is possible only once every node runs this release"
 	case wasByPartition:
 		return nil
 	case isByPartition:

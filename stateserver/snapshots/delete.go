@@ -21,7 +21,7 @@ func Delete(ctx context.Context, registry *storage.Registry, url string) (files 
 }
 
 // ErrReplaced means that a directory now holds another snapshot than the one that was to be deleted.
-var ErrReplaced = errors.New("the directory has another snapshot now")
+var ErrReplaced = errors.New("the directory now holds a different snapshot")
 
 // DeleteClaimed is [Delete] for the snapshot whose manifest has the given SHA-256, if that is not empty. Errors: [ErrReplaced].
 func DeleteClaimed(ctx context.Context, registry *storage.Registry, url string, sum []byte) (files int, err error) {

@@ -232,7 +232,7 @@ var ErrEntry error = entryError{}
 type entryError struct{}
 
 // Error implements error.
-func (entryError) Error() string { return "the entry cannot be kept" }
+func (entryError) Error() string { return "the entry cannot be stored in the savepoint" }
 
 // Is tells the kind to errors.Is.
 func (entryError) Is(kind error) bool { return kind == storage.ErrContent }
@@ -278,7 +278,7 @@ func (d *Draft) addKeyed(o *draftOperator, place int, e *holdfastv1.StateEntry) 
 	case group >= groups:
 		return fmt.Errorf("%w: it belongs to partition %d, but there are only %d", ErrEntry, group, groups)
 	case d.arrived == math.MaxUint32:
-		return fmt.Errorf("%w: there are more than %d", ErrEntry, d.arrived)
+		return fmt.Errorf("%w: the state has more than %d entries", ErrEntry, d.arrived)
 	}
 	d.arrived++
 	return d.sorted.add(record{state: o.number<<stateBits | uint32(place), group: group, from: d.arrived, key: e.Key, value: e.Value})

@@ -310,7 +310,7 @@ func TestDraft_Refuses(t *testing.T) {
 	for range 30 {
 		require.NoError(t, d.Add("op", "list", []*holdfastv1.StateEntry{{Key: []byte("\xff\xff"), Value: statevalue.AppendElement(nil, []byte(long))}}))
 	}
-	if _, err := d.Write(t.Context()); !errors.Is(err, ErrEntry) || !strings.Contains(err.Error(), `state "list", key "\xff\xff": the entry cannot be kept: the value of a key has 2100 bytes, at most 2000 are allowed`) {
+	if _, err := d.Write(t.Context()); !errors.Is(err, ErrEntry) || !strings.Contains(err.Error(), `state "list", key "\xff\xff": the entry cannot be stored in the savepoint: the value of a key has 2100 bytes, at most 2000 are allowed`) {
 		t.Errorf("got %v", err)
 	}
 	for f, err := range x.cfg.Directory.List(t.Context(), "") {

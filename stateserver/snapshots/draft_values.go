@@ -97,7 +97,7 @@ func (j *joined) bytes() []byte {
 func (s *draftState) addUnkeyed(e *holdfastv1.StateEntry) error {
 	n := s.bytes + len(e.Key) + len(e.Value)
 	if n > coordinator.MaxOperatorState {
-		return fmt.Errorf("%w: an operator state has at most %d bytes", ErrEntry, coordinator.MaxOperatorState)
+		return fmt.Errorf("%w: an operator state may have at most %d bytes", ErrEntry, coordinator.MaxOperatorState)
 	}
 	s.bytes = n
 	if s.isBroadcast() {

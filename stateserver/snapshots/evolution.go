@@ -155,7 +155,7 @@ func (e *Evolution) typed(dst, value []byte) ([]byte, error) {
 		return append(dst, value...), nil
 	}
 	if len(value) != statevalue.NumberBytes {
-		return dst, fmt.Errorf("%w: an int64 of %d bytes", statevalue.ErrMalformed, len(value))
+		return dst, fmt.Errorf("%w: an int64 value has %d bytes instead of 8", statevalue.ErrMalformed, len(value))
 	}
 	number := float64(int64(binary.LittleEndian.Uint64(value)))
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(number)), nil

@@ -72,7 +72,7 @@ func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 			_, _, err = storage.DeleteOwn(ctx, dir, "", IsSnapshotFile)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("the remains of a savepoint at %s: %w", dir.URL(), err))
+			errs = append(errs, fmt.Errorf("remove the incomplete savepoint at %s: %w", dir.URL(), err))
 		}
 	}
 	return errors.Join(errs...)

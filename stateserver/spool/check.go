@@ -17,7 +17,7 @@ func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 		return err
 	}
 	if len(b.GetTimestampsMs()) != n {
-		return fmt.Errorf("%d timestamps of %d records; each record needs one", len(b.GetTimestampsMs()), n)
+		return fmt.Errorf("the batch has %d timestamps for %d records; each record needs one", len(b.GetTimestampsMs()), n)
 	}
 	if err := checkWays(b, n, topics); err != nil {
 		return err
@@ -38,7 +38,7 @@ func CheckKafkaTimes(b *holdfastv1.OutputBatch) error {
 // checkColumn compares the lengths of a packed column with its bytes.
 func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 	if len(lengths) != n {
-		return fmt.Errorf("%d %ss of %d records; each record needs one", len(lengths), what, n)
+		return fmt.Errorf("the batch has %d %ss for %d records; each record needs one", len(lengths), what, n)
 	}
 	sum := uint64(0)
 	for _, l := range lengths {
@@ -55,7 +55,7 @@ func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 // checkWays looks at where the records go.
 func checkWays(b *holdfastv1.OutputBatch, n, topics int) error {
 	if m := len(b.GetTopics()); m != 0 && m != n {
-		return fmt.Errorf("topics of %d records, but there are %d; either all records have a topic or none has", m, n)
+		return fmt.Errorf("the batch has %d topics for %d records; either all records have a topic or none has", m, n)
 	}
 	for i, t := range b.GetTopics() {
 		if uint64(t) >= uint64(topics) {
@@ -63,7 +63,7 @@ func checkWays(b *holdfastv1.OutputBatch, n, topics int) error {
 		}
 	}
 	if m := len(b.GetPartitions()); m != 0 && m != n {
-		return fmt.Errorf("partitions of %d records, but there are %d; either all records have a partition or none has", m, n)
+		return fmt.Errorf("the batch has %d partitions for %d records; either all records have a partition or none has", m, n)
 	}
 	for i, p := range b.GetPartitions() {
 		if p < -1 {
@@ -78,7 +78,7 @@ func checkHeaders(all []*holdfastv1.OutputHeaders, n int) error {
 	for _, h := range all {
 		switch r := uint64(h.GetRecord()); {
 		case r >= uint64(n):
-			return fmt.Errorf("headers of record %d, but there are only %d records", r, n)
+			return fmt.Errorf("the batch has headers for record %d, but only %d records", r, n)
 		case r < next:
 			return fmt.Errorf("headers of record %d come after those of record %d; list them once, in the order of the records", r, next-1)
 		default:

@@ -134,16 +134,16 @@ func TestCheckBatch(t *testing.T) {
 		name, want string
 		spoil      func(*holdfastv1.OutputBatch)
 	}{
-		{"no value", "2 values of 3 records", func(b *holdfastv1.OutputBatch) { b.ValueLengths = b.ValueLengths[:2] }},
+		{"no value", "2 values for 3 records", func(b *holdfastv1.OutputBatch) { b.ValueLengths = b.ValueLengths[:2] }},
 		{"keys too long", "key lengths add up to 1, but there are 2", func(b *holdfastv1.OutputBatch) { b.Keys = []byte("kk") }},
 		{"values too short", "value lengths add up to 2, but there are 1", func(b *holdfastv1.OutputBatch) { b.Values = []byte("v") }},
 		{"lengths that overflow", "value lengths add up to", func(b *holdfastv1.OutputBatch) { b.ValueLengths = []uint32{1<<32 - 1, 1<<32 - 1, 4} }},
-		{"no timestamp", "2 timestamps of 3", func(b *holdfastv1.OutputBatch) { b.TimestampsMs = b.TimestampsMs[1:] }},
-		{"some topics", "topics of 1 records", func(b *holdfastv1.OutputBatch) { b.Topics = b.Topics[:1] }},
+		{"no timestamp", "2 timestamps for 3", func(b *holdfastv1.OutputBatch) { b.TimestampsMs = b.TimestampsMs[1:] }},
+		{"some topics", "1 topics for 3 records", func(b *holdfastv1.OutputBatch) { b.Topics = b.Topics[:1] }},
 		{"unknown topic", "goes to topic 2, but the sink has 2", func(b *holdfastv1.OutputBatch) { b.Topics[2] = 2 }},
-		{"some partitions", "partitions of 2 records", func(b *holdfastv1.OutputBatch) { b.Partitions = b.Partitions[:2] }},
+		{"some partitions", "2 partitions for 3 records", func(b *holdfastv1.OutputBatch) { b.Partitions = b.Partitions[:2] }},
 		{"no such partition", "partition -2", func(b *holdfastv1.OutputBatch) { b.Partitions[0] = -2 }},
-		{"headers of none", "headers of record 3", func(b *holdfastv1.OutputBatch) { b.Headers[1].Record = 3 }},
+		{"headers of none", "headers for record 3", func(b *holdfastv1.OutputBatch) { b.Headers[1].Record = 3 }},
 		{"headers twice", "headers of record 0 come after those of record 0", func(b *holdfastv1.OutputBatch) { b.Headers[1].Record = 0 }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -80,6 +80,6 @@ func HandleOf(p *holdfastv1.Content) (Handle, error) {
 			Path: f.GetPath(), Size: int64(f.GetSize()), SHA256: [sha256.Size]byte(f.GetSha256()), Tail: string(f.GetTail()),
 		}}, nil
 	default:
-		return Handle{}, fmt.Errorf("handle with neither bytes nor a file: it is damaged or was written by a newer version")
+		return Handle{}, fmt.Errorf("a handle has neither bytes nor a file: it is damaged or was written by a newer version")
 	}
 }

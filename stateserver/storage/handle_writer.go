@@ -40,7 +40,7 @@ func (h *HandleWriter) write(p []byte) (int, error) {
 	case h.maxInline > 0 && size > h.maxInline:
 		return 0, &Error{
 			Op: "write", URL: h.s.URL(), Kind: ErrTooLarge,
-			Err:    fmt.Errorf("the snapshot %s has more than %d bytes, the most that this storage takes", h.name, h.maxInline),
+			Err:    fmt.Errorf("the snapshot %s has more than %d bytes, which is the limit of this storage", h.name, h.maxInline),
 			Remedy: "set execution.checkpointing.dir to a directory of files",
 		}
 	case h.maxInline > 0 || size <= h.threshold:

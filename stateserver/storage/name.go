@@ -40,7 +40,7 @@ func CheckName(name string) error {
 		}
 		for _, c := range []byte(element) {
 			if !nameByte(c) {
-				return fmt.Errorf("%w: %q has the byte %q", ErrInvalidName, name, c)
+				return fmt.Errorf("%w: %q has the invalid byte %q", ErrInvalidName, name, c)
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func (r *ReaderAt) read(p []byte, off int64) (int, error) {
 	}
 	r.drop()
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		err = corrupt(JoinURL(r.s.URL(), r.file.Path), "it ends at %d of %d bytes", off+int64(n), r.file.Size)
+		err = corrupt(JoinURL(r.s.URL(), r.file.Path), "it ends after %d bytes, but should have %d", off+int64(n), r.file.Size)
 	}
 	return n, err
 }

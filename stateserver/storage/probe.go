@@ -27,7 +27,7 @@ func Probe(ctx context.Context, s Storage) error {
 	}
 	got, err := ReadAll(ctx, s, Handle{File: &h})
 	if err == nil && !bytes.Equal(got, contents) {
-		err = corrupt(JoinURL(s.URL(), name), "it is not what was written a moment ago")
+		err = corrupt(JoinURL(s.URL(), name), "its content differs from what was just written")
 	}
 	if err := errors.Join(err, s.Delete(ctx, name)); err != nil {
 		return fmt.Errorf("probe of the checkpoint directory: %w", err)

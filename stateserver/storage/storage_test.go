@@ -137,7 +137,7 @@ func TestHandle_BeyondJobManager(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := w.Write([]byte{0})
-	want := "write jobmanager: the snapshot chk-1/f has more than 1000 bytes, the most that this storage takes; set execution.checkpointing.dir to a directory of files"
+	want := "write jobmanager: the snapshot chk-1/f has more than 1000 bytes, which is the limit of this storage; set execution.checkpointing.dir to a directory of files"
 	if !errors.Is(err, storage.ErrTooLarge) || !storage.Permanent(err) || err.Error() != want {
 		t.Errorf("error %v", err)
 	}

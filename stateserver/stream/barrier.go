@@ -188,8 +188,9 @@ func (bs *barriers) checkCut() {
 	if b.state != barrierSent || x.hold.checkpoints || x.node.Now().Sub(b.sentAt) < cutPatience {
 		return
 	}
-	why := fmt.Sprintf("the process did not reach the barrier within %s: either a record takes that long, or the program was built with a release that has no savepoints "+
-		"without checkpoints; try again, or start the program built with this release", cutPatience)
+	why := fmt.Sprintf("the process did not reach the barrier within %s: either a record takes that long, or the program was built with a "+
+		"release that cannot take savepoints while checkpoints are disabled; try again, or start the program built with this "+
+		"release", cutPatience)
 	x.submit(&internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{
 		JobId: x.jobID, CheckpointId: b.checkpoint, TimeMs: x.node.Now().UnixMilli(),
 		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, why),

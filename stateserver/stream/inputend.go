@@ -39,9 +39,10 @@ func (t *heldTime) noticeReopened(input *holdfastv1.OutputBatch) {
 		if oldest > c.GetEndedThroughMs() {
 			return false
 		}
-		t.x.notify(c.OperatorUid, "reopened", fmt.Sprintf("a record of %s belongs to a time for which an earlier run has emitted the results of %q. "+
-			"What that run held is gone, so new results for that time have only the new records. For whole results, write them only to an upsert "+
-			"table in default time, or run the job over all input with `holdfast run --fresh`", time.UnixMilli(oldest).UTC().Format(time.RFC3339Nano), c.OperatorUid))
+		t.x.notify(c.OperatorUid, "reopened", fmt.Sprintf("a record of %s belongs to a time for which an earlier run has emitted the "+
+			"results of %q. That run's windows are gone, so new results for that time include only the new records. For whole "+
+			"results, write them only to an upsert table in default time, or run the job over all input with `holdfast run "+
+			"--fresh`", time.UnixMilli(oldest).UTC().Format(time.RFC3339Nano), c.OperatorUid))
 		return true
 	})
 }

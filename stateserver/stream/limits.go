@@ -167,7 +167,8 @@ func (s shape) checkKeyTypes(types []*holdfastv1.KeyType) *holdfastv1.Error {
 // count twice what the state of the checkpoint holds already.
 func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *holdfastv1.Error {
 	if s.inputs && len(positions) > 0 {
-		return failure.Violation("14.5", fmt.Sprintf("%s: %d positions, but the chain has no splits: its records come from other subtasks", frame, len(positions)))
+		return failure.Violation("14.5", fmt.Sprintf("%s: there are %d positions, but the chain has no splits: its records come from other "+
+			"subtasks", frame, len(positions)))
 	}
 	seen := make(map[splitID]bool, len(positions))
 	needed := 0
@@ -232,7 +233,7 @@ func (s shape) checkGet(g *holdfastv1.Get, lim *holdfastv1.Limits) *holdfastv1.E
 
 func checkParts(where string, sec *holdfastv1.KeySection) *holdfastv1.Error {
 	if n := len(sec.PartLengths); n > 0 && n != len(sec.KeyLengths) {
-		return failure.Violation("5.13", fmt.Sprintf("%s: %d parts of %d keys; each key needs one", where, n, len(sec.KeyLengths)))
+		return failure.Violation("5.13", fmt.Sprintf("%s: there are %d parts for %d keys; each key needs one", where, n, len(sec.KeyLengths)))
 	}
 	return checkLengths(where, "part", sec.PartLengths, sec.Parts, math.MaxInt32)
 }

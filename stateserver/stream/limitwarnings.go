@@ -70,8 +70,9 @@ func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfa
 	if b, _, err := k.Bytes(w.x.hold.subtask, s.Id); err == nil && limit > 0 && float64(b) > nearPart*float64(limit) {
 		if b, _, err = k.LiveBytes(w.x.hold.subtask, s.Id, w.x.node.Now().UnixMilli()); err == nil && float64(b) > nearPart*float64(limit) {
 			key, most := k.Largest(w.x.hold.subtask, s.Id)
-			tell("state", fmt.Sprintf("it has %d of the %d bytes that it may have, %d of them at the key %s; before it is full start the program with another state backend "+
-				"(state.backend.type: rocksdb) or a larger state.memory.max-size: it continues with this state", b, limit, most, keyedstate.ShowKey(key)))
+			tell("state", fmt.Sprintf("it uses %d of the %d bytes allowed, %d of them at the key %s; before it is full start the program "+
+				"with another state backend (state.backend.type: rocksdb) or a larger state.memory.max-size: it continues with "+
+				"this state", b, limit, most, keyedstate.ShowKey(key)))
 		}
 	}
 	most := int(w.x.limits.GetValueBytes())
@@ -80,7 +81,7 @@ func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfa
 		if of, _, _, entry := keyedstate.SplitRow(key); entry {
 			key, what, counts = of, "an entry of the list or map", ": keep less in it"
 		}
-		tell("value", fmt.Sprintf("%s of the key %s has %d of the %d bytes that one may have%s", what, keyedstate.ShowKey(key), size, most, counts))
+		tell("value", fmt.Sprintf("%s of the key %s uses %d of the %d bytes allowed%s", what, keyedstate.ShowKey(key), size, most, counts))
 	}
 	return notices
 }

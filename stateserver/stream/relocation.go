@@ -24,7 +24,7 @@ type relocation struct {
 func (r *relocation) goAway() {
 	r.sentAway.Store(true)
 	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
-		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER, "the node is draining; resume at another one"),
+		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER, "the node is draining; resume on another node"),
 	}}})
 }
 

@@ -52,20 +52,20 @@ func Encode(typ, text string) ([]byte, error) {
 	case Int64:
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%q is no int64", text)
+			return nil, fmt.Errorf("%q is not an int64", text)
 		}
 		return binary.LittleEndian.AppendUint64(nil, uint64(n)), nil
 	case Float64:
 		f, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%q is no float64", text)
+			return nil, fmt.Errorf("%q is not a float64", text)
 		}
 		return binary.LittleEndian.AppendUint64(nil, math.Float64bits(f)), nil
 	case Bool:
 		return encodeBool(text)
 	case JSON:
 		if !json.Valid([]byte(text)) {
-			return nil, fmt.Errorf("%q is no JSON", text)
+			return nil, fmt.Errorf("%q is not valid JSON", text)
 		}
 		return []byte(text), nil
 	}

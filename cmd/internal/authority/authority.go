@@ -55,7 +55,7 @@ func Create(dir, name string) (*Authority, error) {
 func Open(dir, name string) (*Authority, error) {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"))
 	if err != nil {
-		return nil, fmt.Errorf("the authority %s cannot be read: %w", filepath.Join(dir, name+".crt"), err)
+		return nil, fmt.Errorf("the CA %s cannot be read: %w", filepath.Join(dir, name+".crt"), err)
 	}
 	if !pair.Leaf.IsCA || time.Now().After(pair.Leaf.NotAfter) {
 		return nil, fmt.Errorf("%s is not a CA certificate, or has expired", filepath.Join(dir, name+".crt"))

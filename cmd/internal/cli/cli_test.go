@@ -49,7 +49,7 @@ func TestMain_ExitCodesAndSentences(t *testing.T) {
 		{"node kill n1 --dir " + dir, exit.NotFound, "no cluster in"},
 		{"cluster start --nodes 99 --dir " + dir, exit.Usage, "1 to 9 nodes"},
 		{"state get counts a --key-type uuid", exit.Usage, "--key-type must be"},
-		{"state get counts a --key-type int64", exit.Usage, "no int64"},
+		{"state get counts a --key-type int64", exit.Usage, "not an int64"},
 		{"state get counts absent", exit.NotFound, "1 of 1 keys have no value"},
 		{"state get two-states a", exit.Usage, "--uid mapper --state counters, or --uid mapper --state seen"},
 		{"state get counts a --state other", exit.NotFound, "it has --uid mapper --state counters"},

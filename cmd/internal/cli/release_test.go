@@ -38,7 +38,7 @@ func TestRollback_NoStateBeginsEmptyWithoutAWord(t *testing.T) {
 	}
 	for flags, refused := range map[string]bool{"": true, "--to 2": true, "--to 1": false, "--from-take-over": false} {
 		code, _, stderr := invoke(f, append([]string{"rollback", "counts"}, strings.Fields(flags)...)...)
-		if was := code == exit.Refused && strings.Contains(stderr, "without counter/count,") && strings.Contains(stderr, "--from-take-over"); was != refused {
+		if was := code == exit.Refused && strings.Contains(stderr, "without the state counter/count,") && strings.Contains(stderr, "--from-take-over"); was != refused {
 			t.Errorf("%s: %d, %s", flags, code, stderr)
 		}
 	}

@@ -139,7 +139,7 @@ func readState(ctx context.Context, cfg Config, cluster *connect.Cluster) (map[s
 		}
 		for _, e := range page.GetEntries() {
 			if _, twice := counts[string(e.GetKey())]; twice {
-				return nil, fmt.Errorf("the key %q came twice", e.GetKey())
+				return nil, fmt.Errorf("the key %q appears twice", e.GetKey())
 			}
 			if counts[string(e.GetKey())], err = count(e.GetValue()); err != nil {
 				return nil, fmt.Errorf("the value of %q: %w", e.GetKey(), err)
@@ -155,7 +155,7 @@ func readState(ctx context.Context, cfg Config, cluster *connect.Cluster) (map[s
 // count reads a value: 8 bytes, little endian.
 func count(raw []byte) (int64, error) {
 	if len(raw) != 8 {
-		return 0, fmt.Errorf("%d bytes, not 8", len(raw))
+		return 0, fmt.Errorf("the count has %d bytes, but should have 8", len(raw))
 	}
 	return int64(binary.LittleEndian.Uint64(raw)), nil
 }

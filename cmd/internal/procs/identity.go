@@ -10,7 +10,7 @@ import (
 
 // ErrNotOurs is returned for a pid whose command line is not the expected one,
 // or that does not exist.
-var ErrNotOurs = errors.New("not a process started here")
+var ErrNotOurs = errors.New("the process was not started by this program")
 
 // Is reports whether pid runs now with arg as one of its arguments. A zombie
 // has no command line and so is not running.

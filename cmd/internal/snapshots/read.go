@@ -140,7 +140,7 @@ func Verify(ctx context.Context, c *connect.Cluster, path string, found func(int
 		}
 	})
 	if err == nil && v.Verified == nil {
-		err = exit.Errorf(exit.Failure, "the node ended before it had read every file of %s", path)
+		err = exit.Errorf(exit.Failure, "the node stopped answering before it had read every file of %s", path)
 	}
 	return v, err
 }

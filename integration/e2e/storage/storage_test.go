@@ -115,7 +115,7 @@ func TestStorage_HDFSRefuses(t *testing.T) {
 	denied := open(t, nobody, "hdfs://"+address)
 	defer denied.Close()
 	err := storage.Probe(t.Context(), denied)
-	wantError(t, err, storage.ErrAccessDenied, "give the user that holdfastd runs as (or HADOOP_USER_NAME) the right to write there")
+	wantError(t, err, storage.ErrAccessDenied, "give the user that holdfastd runs as (or HADOOP_USER_NAME) permission to write there")
 
 	_, err = storage.NewRegistry(storage.AnyRoot(), admin).Open(t.Context(), s.URL()+"/d/f")
 	wantError(t, err, storage.ErrInvalidName, "it is a file; a directory is needed")

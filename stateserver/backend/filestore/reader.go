@@ -82,7 +82,7 @@ func (r *Reader) Descriptor() Descriptor {
 func (r *Reader) ReadAt(ctx context.Context, p []byte, offset, from, to int64) error {
 	end := offset + int64(len(p))
 	if offset < 0 || end > r.f.size {
-		return fmt.Errorf("bytes %d to %d of a file of %d bytes: %w", offset, end, r.f.size, io.ErrUnexpectedEOF)
+		return fmt.Errorf("read bytes %d to %d of a file of %d bytes: %w", offset, end, r.f.size, io.ErrUnexpectedEOF)
 	}
 	if done, err := r.readLocal(p, offset); done {
 		return err

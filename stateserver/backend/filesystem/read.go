@@ -44,7 +44,7 @@ func openFile(ctx context.Context, cfg *keyedstate.SpaceConfig, files backend.Fi
 		name = h.Name
 	}
 	if h.Format != Name {
-		return nil, fmt.Errorf("%w: %s has the format %q, want %s", backend.ErrDamaged, name, h.Format, Name)
+		return nil, fmt.Errorf("%w: %s has the format %q, but %s was expected", backend.ErrDamaged, name, h.Format, Name)
 	}
 	src, err := files.Open(ctx, h)
 	if err != nil {
@@ -70,7 +70,7 @@ func (f *fileReader) damaged(format string, args ...any) error {
 func (f *fileReader) fill(b []byte) error {
 	_, err := io.ReadFull(f.r, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return f.damaged("it is cut off")
+		return f.damaged("the file is truncated")
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", f.name, err)
@@ -86,7 +86,7 @@ func (f *fileReader) record() (typ byte, payload []byte, err error) {
 	}
 	n := int(binary.LittleEndian.Uint32(head[:]))
 	if n < 1 || n > maxRecord {
-		return 0, nil, f.damaged("a record of %d bytes", n)
+		return 0, nil, f.damaged("a record has the invalid size of %d bytes", n)
 	}
 	f.buf = f.buf[:0]
 	for len(f.buf) < n { // memory as the bytes come
@@ -126,13 +126,13 @@ func (f *fileReader) readHeader() error {
 		return f.damaged("its header does not describe %d states", len(f.cfg.States))
 	}
 	if start != uint64(f.cfg.Start) || end != uint64(f.cfg.End) || groups != uint64(f.cfg.NumGroups) {
-		return f.damaged("it has the key groups [%d, %d) of %d, want [%d, %d) of %d", start, end, groups, f.cfg.Start, f.cfg.End, f.cfg.NumGroups)
+		return f.damaged("it has the key groups [%d, %d) of %d, but the subtask has [%d, %d) of %d", start, end, groups, f.cfg.Start, f.cfg.End, f.cfg.NumGroups)
 	}
 	f.header.full = full == 1
 	for i := range f.cfg.States {
 		id, n := p.uvarint(), p.uvarint()
 		if id != uint64(f.cfg.States[i].ID) {
-			return f.damaged("it has state %d, want %d", id, f.cfg.States[i].ID)
+			return f.damaged("it has state %d where state %d was expected", id, f.cfg.States[i].ID)
 		}
 		f.header.entries = append(f.header.entries, int64(n))
 	}
@@ -185,7 +185,7 @@ func (f *fileReader) nextBlock() error {
 	n := p.uvarint()
 	switch {
 	case p.short:
-		return f.damaged("a record is cut off")
+		return f.damaged("a record is truncated")
 	case typ == recordEntries:
 		if f.si, err = f.cfg.StateIndex(uint32(n)); err != nil {
 			return f.damaged("%v", err)
@@ -193,7 +193,7 @@ func (f *fileReader) nextBlock() error {
 		f.group, f.block = 0, p.b
 		return nil
 	case typ != recordEnd:
-		return f.damaged("a record of the unknown type %d", typ)
+		return f.damaged("a record has the unknown type %d", typ)
 	case n != f.count:
 		return f.damaged("it has %d entries, but %d were written", f.count, n)
 	}
@@ -201,7 +201,7 @@ func (f *fileReader) nextBlock() error {
 	// Only now is it known that size and hash of the file are right.
 	if _, err := f.r.ReadByte(); !errors.Is(err, io.EOF) {
 		if err == nil {
-			return f.damaged("something follows its end")
+			return f.damaged("the file has extra bytes after its end")
 		}
 		return fmt.Errorf("read %s: %w", f.name, err)
 	}

@@ -20,7 +20,7 @@ func (s *state) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 		return page, next, false, err
 	}
 	if limit < 1 || maxBytes < 1 {
-		return page, next, false, fmt.Errorf("%w: scan of %d entries, %d bytes", keyedstate.ErrMalformed, limit, maxBytes)
+		return page, next, false, fmt.Errorf("%w: a scan needs positive limits, got %d entries and %d bytes", keyedstate.ErrMalformed, limit, maxBytes)
 	}
 	limit = min(limit, keyed.MaxScanRows)
 	for g := max(after.KeyGroup, s.cfg.Start); g < s.cfg.End; g++ {

@@ -154,9 +154,9 @@ func (s *state) Cut(checkpoint uint64) (backend.Snapshot, error) {
 	defer s.mu.Unlock()
 	switch {
 	case s.open != nil:
-		return nil, fmt.Errorf("cut for checkpoint %d: a snapshot is open", checkpoint)
+		return nil, fmt.Errorf("cannot cut checkpoint %d: an earlier snapshot is still open", checkpoint)
 	case s.era.gen == math.MaxUint32:
-		return nil, fmt.Errorf("cut for checkpoint %d: the state has been cut %d times", checkpoint, s.era.gen)
+		return nil, fmt.Errorf("cannot cut checkpoint %d: the state has already been cut %d times, which is the limit", checkpoint, s.era.gen)
 	}
 	sn := &snapshot{s: s, checkpoint: checkpoint, gen: s.era.gen, logged: s.era.logged, tombs: s.era.tombs, entries: make([]int64, len(s.states))}
 	for i := range s.states {

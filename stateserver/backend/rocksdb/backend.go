@@ -94,7 +94,7 @@ func New(env backend.Env) (backend.Backend, error) {
 		if v := env.Option(TransferThreadsOption); v != "" {
 			n, err := strconv.Atoi(v)
 			if err != nil || n < 1 {
-				return nil, fmt.Errorf("%s is %q: want a number of at least 1", TransferThreadsOption, v)
+				return nil, fmt.Errorf("%s must be a number of at least 1, got %q", TransferThreadsOption, v)
 			}
 			b.transfers = n
 		}

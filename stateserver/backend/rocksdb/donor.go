@@ -27,7 +27,7 @@ func readDonor(ctx context.Context, files backend.Files, handles []*holdfastv1.S
 	for _, h := range handles {
 		switch name := tableRE.FindStringSubmatch(h.GetName()); {
 		case h.GetFormat() != Format:
-			return nil, fmt.Errorf("part %s has format %s, want %s", h.GetName(), h.GetFormat(), Format)
+			return nil, fmt.Errorf("part %s has the format %s, but %s was expected", h.GetName(), h.GetFormat(), Format)
 		case h.Name == metaName && description == nil:
 			description = h
 		case name == nil || d.tables[name[1]][name[2]] != nil:
@@ -88,7 +88,8 @@ func (d *donor) give(to *keyedstate.SpaceConfig, numbers map[uint32]uint32) erro
 			return fmt.Errorf("the snapshot has a state that the subtask lacks: %w", err)
 		}
 		if a, b := d.Space.States[i], to.States[d.states[i]]; a.Kind != b.Kind || a.Type != b.Type || (a.TTLMs > 0) != (b.TTLMs > 0) {
-			return fmt.Errorf("state %d: the snapshot has kind %d, type %d and a TTL of %d ms, but the subtask has %d, %d and %d ms",
+			return fmt.Errorf("state %d has kind %d, type %d and a TTL of %d ms in the snapshot, but kind %d, type %d and a TTL of %d ms "+
+				"in the subtask",
 				a.ID, a.Kind, a.Type, a.TTLMs, b.Kind, b.Type, b.TTLMs)
 		}
 	}

@@ -26,7 +26,7 @@ func (l *logger) Errorf(format string, args ...any) {
 }
 
 // errFatal is what Fatalf throws through Pebble into a method of this package.
-var errFatal = errors.New("pebble cannot go on")
+var errFatal = errors.New("pebble has hit a fatal error")
 
 // Fatalf implements pebble.Logger. It must not return, and Pebble means it to end
 // the process: here only the state is lost. On the way of a call into this package

@@ -100,7 +100,7 @@ func (m *meta) check() error {
 		trees[t.ID] = true
 		for name := range t.Files {
 			if !smallRE.MatchString(name) {
-				return fmt.Errorf("it has a file %q", name)
+				return fmt.Errorf("it names the invalid file %q", name)
 			}
 		}
 	}

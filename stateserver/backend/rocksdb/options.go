@@ -65,7 +65,7 @@ func (t *tree) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {
 			if !errors.Is(err, errObsolete) && !errors.Is(err, pebble.ErrCancelledCompaction) {
-				t.fail(fmt.Errorf("in the background: %w", err))
+				t.fail(fmt.Errorf("a background task of pebble failed: %w", err))
 			}
 		},
 		DataCorruption: func(i pebble.DataCorruptionInfo) {

@@ -45,9 +45,9 @@ func (s *settings) table() kafkaconf.Table {
 		"max.request.size":       maxRequest,
 		"message.max.bytes":      maxRequest,
 
-		"acks":               kafkaconf.Only("all", "exactly-once output needs all", "-1"),
+		"acks":               kafkaconf.Only("all", "exactly-once output needs acks=all", "-1"),
 		"enable.idempotence": kafkaconf.Only("true", "exactly-once output needs it"),
-		"linger.ms":          kafkaconf.Only("0", "a unit is sent as a whole"),
+		"linger.ms":          kafkaconf.Only("0", "the output of a checkpoint is always sent as a whole"),
 		"partitioner":        kafkaconf.Partitioner(&s.partitioner),
 	})
 	return t
@@ -58,8 +58,8 @@ const leastRequest = 2 * requestRoom
 
 // refused maps unsupported properties that users might expect to work to advice on what to write instead.
 var refused = with(kafkaconf.JavaOnly, map[string]string{
-	"transactional.id":        "it is the id of the sink, which the cluster chooses",
-	"transactional.id.prefix": "it is the id of the sink, which the cluster chooses",
+	"transactional.id":        "the cluster sets it to the id of the sink",
+	"transactional.id.prefix": "the cluster sets it to the id of the sink",
 	"ssl.key.password":        "a node cannot ask for a passphrase; give it a key without one",
 	"ssl.keystore.password":   "only PEM is read, without a passphrase",
 	"isolation.level":         "it is a property of consumers",

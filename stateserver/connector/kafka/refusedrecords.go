@@ -162,7 +162,7 @@ func (p *target) tryRefused(ctx context.Context, producer *producer, output *pub
 	}
 	compressor, err := kgo.DefaultCompressor(p.c.settings.codec)
 	if err != nil {
-		return fmt.Errorf("begin to compress: %w", err)
+		return fmt.Errorf("set up compression: %w", err)
 	}
 	all, err := p.c.leadersOf(ctx, p.topics)
 	if err != nil {

@@ -78,7 +78,8 @@ func (k *coordinators) readMarker(ctx context.Context, topic string) (publish.Fo
 	}
 	r := resp.(*kmsg.OffsetFetchResponse)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return publish.Found{}, &stepError{step: "OffsetFetch", id: k.id, topic: topic, err: errors.New("the answer has no such partition")}
+		return publish.Found{}, &stepError{step: "OffsetFetch", id: k.id, topic: topic, err: errors.New("the broker's answer lacks the " +
+			"marker's partition")}
 	}
 	part := r.Topics[0].Partitions[0]
 	switch err := kerr.ErrorForCode(part.ErrorCode); {

@@ -113,7 +113,7 @@ func (c *Reader) checkIndex(end uint64) error {
 		case b.entries == 0 || b.length == 0:
 			return c.corrupt("block %d of its index is empty", i)
 		case int64(b.state) >= int64(len(entries)):
-			return c.corrupt("block %d of its index has state %d of %d", i, b.state, len(entries))
+			return c.corrupt("block %d of its index names state %d, but there are only %d states", i, b.state, len(entries))
 		case b.first > b.last || b.first < c.header.GetKeyGroupStart() || b.last >= c.header.GetKeyGroupEnd():
 			return c.corrupt("block %d of its index has key groups %d to %d, which are outside the file's range", i, b.first, b.last)
 		case i > 0 && (b.state < before.state || b.state == before.state && b.first < before.last):
@@ -175,7 +175,7 @@ func (c *Reader) fill(p []byte, at int64) error {
 	case n == len(p):
 		return nil
 	case err == nil || errors.Is(err, io.EOF):
-		return c.corrupt("it is shorter than it was a moment ago")
+		return c.corrupt("the file has shrunk since it was opened")
 	default:
 		return err
 	}

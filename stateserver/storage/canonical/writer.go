@@ -109,7 +109,7 @@ func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 		return fmt.Errorf("cannot write key group %d: the file covers %d to %d (exclusive)", keyGroup, c.header.GetKeyGroupStart(), c.header.GetKeyGroupEnd())
 	}
 	if len(key)+len(value) > MaxEntry {
-		return fmt.Errorf("an entry of %d bytes: at most %d are possible", len(key)+len(value), MaxEntry)
+		return fmt.Errorf("an entry has %d bytes, but at most %d are allowed", len(key)+len(value), MaxEntry)
 	}
 	if !c.begun || uint32(state) > c.open.state {
 		return nil

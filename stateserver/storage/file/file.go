@@ -163,7 +163,7 @@ func (f *files) wrap(op, name string, err error) error {
 		e.Kind = storage.ErrRefused
 		e.Err = errors.New("a symbolic link in it leads out of the allowed root")
 	case errors.Is(e.Kind, storage.ErrAccessDenied):
-		e.Remedy = "give the user that holdfastd runs as the right to write there, on every node"
+		e.Remedy = "give the user that holdfastd runs as permission to write there, on every node"
 	case errors.Is(e.Kind, storage.ErrNoSpace):
 		e.Remedy = "free space there, or name another directory"
 	}

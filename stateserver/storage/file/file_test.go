@@ -192,7 +192,7 @@ func TestFile_ReadOnlyDirectory(t *testing.T) {
 	s := open(t, root, root+"/job")
 	defer s.Close()
 	err := storage.Probe(t.Context(), s)
-	if !errors.Is(err, storage.ErrAccessDenied) || !strings.Contains(err.Error(), "give the user that holdfastd runs as the right to write there") {
+	if !errors.Is(err, storage.ErrAccessDenied) || !strings.Contains(err.Error(), "give the user that holdfastd runs as permission to write there") {
 		t.Errorf("probe: %v", err)
 	}
 }

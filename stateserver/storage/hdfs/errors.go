@@ -32,7 +32,7 @@ func (t *tree) error(op, name string, err error) *storage.Error {
 	}
 	switch {
 	case errors.Is(e.Kind, storage.ErrAccessDenied):
-		e.Remedy = "give the user that holdfastd runs as (or HADOOP_USER_NAME) the right to write there"
+		e.Remedy = "give the user that holdfastd runs as (or HADOOP_USER_NAME) permission to write there"
 	case errors.Is(e.Kind, storage.ErrNoSpace):
 		e.Remedy = "free space there, raise the quota, or name another directory"
 	}

@@ -72,7 +72,7 @@ func (s Scheme) options(authority string) (hdfs.ClientOptions, hadoopconf.Hadoop
 	}
 	options.NamenodeDialFunc, options.DatanodeDialFunc = dial(connect, nameNodeTimeout), dial(dialTimeout, dataNodeTimeout)
 	if options.User, err = s.user(); err != nil {
-		return options, nil, fmt.Errorf("name of the user: %w; set HADOOP_USER_NAME", err)
+		return options, nil, fmt.Errorf("find the name of the current user: %w; set HADOOP_USER_NAME", err)
 	}
 	return options, conf, nil
 }

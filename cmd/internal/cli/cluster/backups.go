@@ -58,7 +58,7 @@ With --output json the savepoints of each backup are shown, too.`,
 			if err := a.printBackups(list); err != nil || list.Problem == "" {
 				return err
 			}
-			return exit.Errorf(exit.Failure, "the schedule is not met: %s", list.Problem)
+			return exit.Errorf(exit.Failure, "backups are not being written on schedule: %s", list.Problem)
 		}),
 	}
 }

@@ -107,7 +107,7 @@ func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []f
 		out = append(out, finding{levelError, "NO_QUORUM", "", fmt.Sprintf("%d of %d voters answer, %d are needed: nothing can be written or read", there, voters, majority),
 			"start the nodes that are down; if the disks of a majority are lost: holdfast snapshot restore"})
 	case v.Leader == "":
-		out = append(out, finding{levelError, "NO_LEADER", "", "a majority answers and no node leads", "wait for an election; if no leader appears, the nodes cannot reach each other at their peer addresses"})
+		out = append(out, finding{levelError, "NO_LEADER", "", "a majority of the voters answers, but there is no leader", "wait for an election; if no leader appears, the nodes cannot reach each other at their peer addresses"})
 	case there == majority && voters > 2:
 		out = append(out, finding{levelWarning, "NO_SPARE", "", fmt.Sprintf("%d of %d voters answer: the loss of one more stops the cluster", there, voters), "start or replace the nodes that are down"})
 	}

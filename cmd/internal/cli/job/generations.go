@@ -147,7 +147,8 @@ func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.Rollba
 			continue // another version is meant
 		}
 		if gone := givenUp(was.GetSpec(), now.GetSpec()); len(gone) > 0 {
-			return exit.Errorf(exit.Refused, "generation %d would begin without %s, which the current version has given up; --from-take-over continues with the state that the current version had taken over",
+			return exit.Errorf(exit.Refused, "generation %d would start without the state %s, which the current version has dropped; "+
+				"--from-take-over continues with the state that the current version started from",
 				g.GetNumber(), strings.Join(gone, ", "))
 		}
 		return nil

@@ -167,7 +167,8 @@ func seekTarget(to string, topics []string, zone *time.Location) (*holdfastv1.Se
 	}
 	if ms, err := strconv.ParseInt(to, 10, 64); err == nil && ms >= 0 {
 		if ms < firstMs {
-			return nil, exit.Errorf(exit.Usage, "--to %[1]s would be ms since 1970, and no record is that old: an offset has its partition before it (0=%[1]s)", to)
+			return nil, exit.Errorf(exit.Usage, "--to %[1]s would be a time in ms since 1970, and no record is that old; for an offset, "+
+				"write its partition first (0=%[1]s)", to)
 		}
 		return &holdfastv1.SeekTarget{To: &holdfastv1.SeekTarget_TimeMs{TimeMs: ms}}, nil
 	}
@@ -180,7 +181,8 @@ func seekTarget(to string, topics []string, zone *time.Location) (*holdfastv1.Se
 	for _, part := range strings.Split(to, ",") {
 		p, ok := seekOffset(strings.TrimSpace(part), topics)
 		if !ok {
-			return nil, exit.Errorf(exit.Usage, "--to %s is none of: earliest, latest, a time, PARTITION=OFFSET, and TOPIC:PARTITION=OFFSET of a source with several topics", to)
+			return nil, exit.Errorf(exit.Usage, "--to must be earliest, latest, a time, PARTITION=OFFSET or, for a source with several "+
+				"topics, TOPIC:PARTITION=OFFSET, got %s", to)
 		}
 		offsets.Positions = append(offsets.Positions, p)
 	}

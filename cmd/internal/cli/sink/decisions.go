@@ -90,7 +90,7 @@ func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, 
 	for _, p := range f.properties {
 		name, value, ok := strings.Cut(p, "=")
 		if !ok || name == "" {
-			return nil, exit.Errorf(exit.Usage, "--property %s: write NAME=VALUE", p)
+			return nil, exit.Errorf(exit.Usage, "--property must be NAME=VALUE, got %s", p)
 		}
 		r.Properties[name] = value
 	}
@@ -180,7 +180,7 @@ func stoppedAt(s *view.Sink) (uint64, error) {
 			return n, nil
 		}
 	}
-	return 0, exit.Errorf(exit.Refused, "no record of the sink %s is refused now; name its checkpoint, too: --checkpoint", s.ID)
+	return 0, exit.Errorf(exit.Refused, "the sink %s has not stopped at a record; name the record's checkpoint with --checkpoint", s.ID)
 }
 
 func (f *discardFlags) done(s *view.Sink) string {

@@ -87,7 +87,7 @@ func openEntries(ctx context.Context, files backend.Files, handles []*holdfastv1
 		if len(handles) > 0 {
 			name = handles[0].GetFile()
 		}
-		return nil, fmt.Errorf("%w: want one part of format %s, have %d, the first is %s", backend.ErrDamaged, format, len(handles), name)
+		return nil, fmt.Errorf("%w: expected one part of format %s, got %d parts, the first of format %s", backend.ErrDamaged, format, len(handles), name)
 	}
 	f, err := files.Open(ctx, handles[0])
 	if err != nil {
@@ -109,7 +109,7 @@ func (e *entries) Next() bool {
 	}
 	key, err := e.chunk()
 	if err == nil && len(key) < 6 {
-		err = errors.New("an entry without a key")
+		err = errors.New("an entry has no key")
 	}
 	var value []byte
 	if err == nil {
@@ -130,7 +130,7 @@ func (e *entries) chunk() ([]byte, error) {
 		return nil, err
 	}
 	if n > maxPart {
-		return nil, fmt.Errorf("a length of %d", n)
+		return nil, fmt.Errorf("an entry has the invalid length %d", n)
 	}
 	b := make([]byte, n)
 	_, err = io.ReadFull(e.r, b)

@@ -136,7 +136,7 @@ func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 		return page, next, false, err
 	}
 	if limit < 1 || maxBytes < 1 {
-		return page, next, false, fmt.Errorf("%w: scan of %d entries, %d bytes", keyedstate.ErrMalformed, limit, maxBytes)
+		return page, next, false, fmt.Errorf("%w: a scan needs positive limits, got %d entries and %d bytes", keyedstate.ErrMalformed, limit, maxBytes)
 	}
 	done = true
 	if after.KeyGroup < s.cfg.End {

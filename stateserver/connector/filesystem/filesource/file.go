@@ -83,7 +83,7 @@ func (c *content) ReadAt(p []byte, offset int64) (int, error) {
 	defer c.mu.Unlock()
 	n := int(max(min(int64(len(p)), c.file.Size-offset), 0))
 	if offset < 0 {
-		return 0, errors.New("the file refers to a place before its start")
+		return 0, errors.New("the file refers to an offset before its start")
 	}
 	// A request may have timed out while the job was not taking records, so its error only leads to a new one.
 	if n > 0 && (c.body == nil || c.offset != offset || c.fill(p[:n]) != nil) {

@@ -31,8 +31,8 @@ func (r *reader) list(ctx context.Context) error {
 				r.othersHaveFiles = true
 			}
 			if len(found) > most {
-				return fmt.Errorf("%w: a subtask can remember %d files, and this one has more; move finished files away, raise the parallelism, "+
-					"or use a state backend other than memory", source.ErrStateTooLarge, most)
+				return fmt.Errorf("%w: a subtask can remember %d files, but this subtask has more; move finished files away, raise "+
+					"the parallelism, or use a state backend other than memory", source.ErrStateTooLarge, most)
 			}
 			return nil
 		})
