@@ -8,19 +8,19 @@ import (
 // map is checked when it is combined (StateConfig.Combine, ValueTooLargeError). Reuse a Batch to avoid allocations. The zero Batch is ready to
 // use, by one goroutine at a time.
 type Batch struct {
-	hashes []uint64 // of every key, over all sections
-	states []int    // index in SpaceConfig.States, a section each
-	groups []int    // named key group relative to Start or -1, a section each
-	bound  []int64  // by state: more than the batch can add to it, in bytes
+	hashes []uint64 // the hash of every key, over all sections
+	states []int    // for each section, the index in SpaceConfig.States
+	groups []int    // for each section, the named key group relative to Start, or -1
+	bound  []int64  // by state: an upper bound on the bytes that the batch adds
 	grown  []int64  // by state: bytes of the operands that a value can grow by
-	// stored: values are stored ones, as a load has them.
+	// stored is set if the values are in stored form, as in a load.
 	stored bool
 }
 
 // keepHashes bounds the memory kept between batches, in keys.
 const keepHashes = 1 << 16
 
-// keyOverhead is what Bound counts beside the bytes of a key and its value.
+// keyOverhead is what Bound counts for each entry in addition to its key and value.
 const keyOverhead = 12
 
 // Check checks sections against a normalized configuration, hashes every key
@@ -78,9 +78,8 @@ func (b *Batch) Bound(state int) int64 { return b.bound[state] }
 // Grown returns the most bytes that the batch can add to a single value of the state at an index.
 func (b *Batch) Grown(state int) int64 { return b.grown[state] }
 
-// check validates a section against the configuration, looks up its state,
-// appends the hashes of its keys and adds up what it may grow the state
-// by. What passes cannot fail on application but for size.
+// check validates a section against the configuration, looks up its state, appends the hashes of its keys, and adds up how much it
+// may grow the state. A section that passes can later fail only because of a size limit.
 func (b *Batch) check(cfg *SpaceConfig, n int, sec *Section) error {
 	if len(sec.KeyLengths) != len(sec.Ops) || len(sec.ValueLengths) != len(sec.Ops) {
 		return wrapf(ErrMalformed, "section %d has %d ops, %d key lengths and %d value lengths, but the numbers must be equal",

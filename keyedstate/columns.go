@@ -22,12 +22,11 @@ type Values struct {
 	Found        []byte   // 1 found, 0 absent (absent is not empty)
 	ValueLengths []uint32 // bytes; 0 for absent
 	Values       []byte
-	// MaxBytes, if positive, bounds len(Values): Get stops before the value
-	// that would pass it, unless it is the first of the call. The caller sees
-	// fewer rows than keys and asks for the rest.
+	// MaxBytes, if positive, limits len(Values). Get stops before a value that would exceed it, unless that is the first value of
+	// the call. The caller then sees fewer rows than keys, and asks for the rest.
 	MaxBytes int
-	// NowMs, if not 0, is the time by which entries with a TTL are over, in ms since
-	// 1970: they are left out, unless their state has ReturnExpired.
+	// NowMs, if not 0, is the time against which TTLs are checked, in ms since 1970. Expired entries are left out, unless their
+	// state has ReturnExpired.
 	NowMs int64
 }
 
@@ -48,8 +47,8 @@ type Page struct {
 // Cursor is a place in the order of a Scan: the zero Cursor is the start.
 type Cursor struct {
 	KeyGroup uint32
-	// AfterKey: the place is right after Key in KeyGroup. Otherwise it is at
-	// the first key of KeyGroup, and Key means nothing.
+	// If AfterKey is set, the cursor is right after Key in KeyGroup. Otherwise it is at the first key of KeyGroup, and Key is
+	// ignored.
 	AfterKey bool
 	Key      []byte
 }

@@ -6,17 +6,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// Combining is what every backend does with a key: a stored value, an op and its
-// operand make another stored value. It is one set of functions, so that a key has
-// the same value wherever it is kept. internal/statevalue has them, since the client's
-// working copy uses them too; here they are for backends, with the errors of this
-// package.
+// Every backend combines a stored value, an op and its operand into a new stored value. All of them use the same functions, so a
+// key has the same value wherever it is kept. The functions live in internal/statevalue, because the client's working copy uses
+// them too. This file wraps them for backends, with the errors of this package.
 //
-// A stored value is as Get returns it: with a TTL, a time stands before the value,
-// or before each element of a list or entry of a map (docs/protocol.md, 5.10). An
-// empty list or map is no value: the key is absent.
+// A stored value has the form that Get returns. With a TTL, a timestamp precedes the value, or each element of a list or entry of a
+// map (docs/protocol.md, 5.10). An empty list or map is not stored; its key is absent.
 
-// rules returns what of the configuration the functions need.
+// rules returns the part of the configuration that package statevalue needs.
 func (c *StateConfig) rules() statevalue.State {
 	return statevalue.State{Kind: c.Kind, Type: c.Type, TTLMs: c.TTLMs}
 }
@@ -28,8 +25,8 @@ func (c *StateConfig) CheckOperand(op Op, operand []byte) error {
 	return err
 }
 
-// checkOperand is CheckOperand, and tells how many bytes the operand can add to a
-// stored value: its own, and the times where there is a TTL.
+// checkOperand is like CheckOperand, and also returns how many bytes the operand can add to a stored value, including TTL
+// timestamps.
 func (c *StateConfig) checkOperand(op Op, operand []byte) (size int, err error) {
 	size, err = c.rules().CheckOperand(op, operand)
 	switch {
@@ -82,8 +79,7 @@ func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, fo
 	return c.Live(dst, stored, nowMs)
 }
 
-// Plain reports whether the ops of a state need nothing but the operand and a
-// number: no list or map to look into, and no times.
+// Plain reports whether a state holds single values without a TTL, so that its ops need not decode lists, maps or timestamps.
 func (c *StateConfig) Plain() bool { return c.Kind == KindValue && c.TTLMs == 0 }
 
 // Grows reports whether the length of a value after an op depends on its length before.

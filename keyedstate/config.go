@@ -2,8 +2,8 @@ package keyedstate
 
 import "slices"
 
-// Defaults and bounds of a SpaceConfig. The bounds keep the memory that a
-// garbage snapshot or command can ask for within reason.
+// Defaults and limits of a SpaceConfig. The limits keep a corrupt snapshot or command from allocating unreasonable amounts of
+// memory.
 const (
 	DefaultMaxKeyBytes   = 4 << 10   // bytes
 	DefaultMaxValueBytes = 128 << 10 // bytes
@@ -19,13 +19,11 @@ const (
 type StateConfig struct {
 	ID   uint32
 	Kind Kind
-	// Type is that of the value, of the elements of a list, or of the values of a
-	// map.
+	// Type is the type of the value, of a list's elements, or of a map's values.
 	Type Type
-	// TTLMs is how long an entry lives after its last update, in ms; 0: for ever.
+	// TTLMs is how long an entry lives after its last update, in ms. 0 means forever.
 	TTLMs int64
-	// ReturnExpired: Get returns what is over as long as it is there
-	// (ReturnExpiredIfNotCleanedUp).
+	// If ReturnExpired is set, Get returns expired entries until they are removed (ReturnExpiredIfNotCleanedUp).
 	ReturnExpired bool
 	// MaxBytes bounds keys + values of this state within this subtask, in
 	// bytes; 0 is no bound. It does not count frozen versions.
@@ -38,19 +36,17 @@ type SpaceConfig struct {
 	Start, End uint32
 	// NumGroups is the job's number of key groups (max parallelism).
 	NumGroups uint32
-	// CoPartitioned: the caller names the key group (the Kafka partition) in
-	// every Section, Get and Scan. Otherwise KeyGroup decides and the caller
-	// passes ByHash.
+	// If CoPartitioned is set, the caller names the key group (the Kafka partition) in every Section, Get and Scan. Otherwise the
+	// caller passes ByHash, and KeyGroup decides.
 	CoPartitioned bool
 	// MaxKeyBytes and MaxValueBytes bound one key and one value; 0 is the
 	// default.
 	MaxKeyBytes, MaxValueBytes uint32
-	// States in any order, ids unique.
+	// States lists the states in any order. Their ids must be unique.
 	States []StateConfig
 }
 
-// Normalize returns a copy with defaults filled in and states sorted by id.
-// Errors: ErrMalformed for a configuration that cannot be.
+// Normalize returns a copy with defaults filled in and states sorted by id. Errors: ErrMalformed for an invalid configuration.
 func (c SpaceConfig) Normalize() (SpaceConfig, error) {
 	if c.MaxKeyBytes == 0 {
 		c.MaxKeyBytes = DefaultMaxKeyBytes

@@ -11,28 +11,25 @@ import (
 // All of them mean "not applied" and depend on contents and input alone, so
 // every replica returns the same one.
 var (
-	// ErrUnknownState: the space has no state with that id.
+	// ErrUnknownState means that the space has no state with that id.
 	ErrUnknownState = errors.New("keyed: unknown state")
-	// ErrMalformed: the input contradicts itself or the space's configuration
-	// (lengths that do not add up, an unknown op, a foreign key group).
+	// ErrMalformed means that the input contradicts itself or the space's configuration (lengths that do not add up, an unknown op,
+	// a foreign key group).
 	ErrMalformed = errors.New("keyed: malformed input")
-	// ErrTypeMismatch: an op or a value that the state's type does not allow.
+	// ErrTypeMismatch means that the state's type does not allow an op or a value.
 	ErrTypeMismatch = errors.New("keyed: type mismatch")
-	// ErrKeyTooLarge: a key above SpaceConfig.MaxKeyBytes.
+	// ErrKeyTooLarge means that a key exceeds SpaceConfig.MaxKeyBytes.
 	ErrKeyTooLarge = errors.New("keyed: key too large")
-	// ErrValueTooLarge: a value above SpaceConfig.MaxValueBytes. Of a list or a map
-	// that would grow too large the error is a *ValueTooLargeError.
+	// ErrValueTooLarge means that a value exceeds SpaceConfig.MaxValueBytes. For a list or a map that would grow too large, the
+	// error is a *ValueTooLargeError.
 	ErrValueTooLarge = errors.New("keyed: value too large")
-	// ErrStateTooLarge: the flush would end above StateConfig.MaxBytes. The
-	// error is a *StateTooLargeError.
+	// ErrStateTooLarge means that the flush would leave a state above StateConfig.MaxBytes. The error is a *StateTooLargeError.
 	ErrStateTooLarge = errors.New("keyed: state too large")
-	// ErrTableFull: one key group of one state would pass 512 MiB, counting 12
-	// bytes an entry beside its key and value.
+	// ErrTableFull means that one key group of one state would exceed 512 MiB, counting 12 bytes of overhead for each entry.
 	ErrTableFull = errors.New("keyed: key group full")
 )
 
-// StateTooLargeError tells which state a refused flush would have made too
-// large. errors.Is(err, ErrStateTooLarge) holds for it.
+// StateTooLargeError says which state a refused flush would have made too large. errors.Is(err, ErrStateTooLarge) holds for it.
 type StateTooLargeError struct {
 	StateID uint32
 	Bytes   int64 // keys + values after the flush, had it been applied
@@ -47,14 +44,14 @@ func (e *StateTooLargeError) Error() string {
 // Unwrap returns ErrStateTooLarge.
 func (e *StateTooLargeError) Unwrap() error { return ErrStateTooLarge }
 
-// ValueTooLargeError tells which list, map or value with a TTL a refused flush would
-// have made too large. errors.Is(err, ErrValueTooLarge) holds for it.
+// ValueTooLargeError says which list, map or value with a TTL a refused flush would have made too large. errors.Is(err,
+// ErrValueTooLarge) holds for it.
 type ValueTooLargeError struct {
 	StateID  uint32
 	KeyBytes int // length of the key
-	// Key is the key for people, "" where it is not known.
+	// Key is the key in readable form, or "" if it is unknown.
 	Key   string
-	Bytes int // of the value, had the flush been applied
+	Bytes int // the size that the value would have had
 	Limit int // SpaceConfig.MaxValueBytes
 }
 
@@ -66,7 +63,7 @@ func (e *ValueTooLargeError) Error() string {
 // Unwrap returns ErrValueTooLarge.
 func (e *ValueTooLargeError) Unwrap() error { return ErrValueTooLarge }
 
-// wrapf returns an error that matches sentinel and tells the detail.
+// wrapf returns an error that matches sentinel and adds a detail.
 func wrapf(sentinel error, format string, args ...any) error {
 	return fmt.Errorf("%w: %s", sentinel, fmt.Sprintf(format, args...))
 }
@@ -81,7 +78,7 @@ func Refusal(err error) bool {
 	return false
 }
 
-// shownKey is how much of a key people are shown.
+// shownKey is how many bytes of a key appear in messages.
 const shownKey = 64
 
 // ShowKey formats an encoded key for messages: text as it is, and other bytes in hex. For a timer it shows the timer's own key.

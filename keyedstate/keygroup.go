@@ -64,7 +64,7 @@ func (c *SpaceConfig) CheckKeys(keyGroup int64, lengths []uint32, keys []byte) (
 	return group, c.checkKeys(lengths, keys)
 }
 
-// KeyFits reports whether a key is within the limit; rows of a list or map, and timers, may be longer by what they add to a key.
+// KeyFits reports whether a key is within the limit. Keys of rows and timers may exceed it by their own overhead.
 func (c *SpaceConfig) KeyFits(key []byte) bool {
 	return len(key) <= int(c.MaxKeyBytes) || c.rowFits(key)
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Timers are keys without values in a state of their own. The key of a timer, a permanent format:
+// Timers are keys without values in a state of their own. The key of a timer has this permanent format:
 //
 //	timerMagic | time XOR 1<<63, uint64 big endian | length of the key, uint16 big endian | the key | name
 //
-// So their order by bytes is that of their times. The key group is that of the key in it.
+// Timers therefore sort by time in byte order. A timer has the key group of the key that it contains.
 const (
 	timerMagic = "\xff\xfeHFT\xcb\x2e\x91"
 	// TimerTimeEnd is the offset in a timer's key at which its time ends.
@@ -77,7 +77,7 @@ func CheckTimers(ops []byte, keyLengths []uint32, keys []byte, values int) error
 	return nil
 }
 
-// timerHash has the high half of the hash of the timer's key, and in the low half its own.
+// timerHash returns a hash whose high half comes from the timer's own key, and whose low half comes from the whole timer.
 func timerHash(hash uint64, key []byte) uint64 {
 	if t, ok := SplitTimer(key); ok {
 		return hash&math.MaxUint32 | xxhash.Sum64(t.Key)&^math.MaxUint32
@@ -85,7 +85,7 @@ func timerHash(hash uint64, key []byte) uint64 {
 	return hash
 }
 
-// String returns the timer for people.
+// String formats the timer for messages.
 func (t Timer) String() string {
 	return fmt.Sprintf("%d %s %q", t.TimeMs, ShowKey(t.Key), t.Name)
 }

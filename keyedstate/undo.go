@@ -4,9 +4,9 @@ package keyedstate
 // own tables. It is cheaper than resetting table pointers, which would first copy every table that the batch touches.
 type Undo struct {
 	records []undoRecord
-	old     []byte // values before, one after the other
-	// newest has the newest record of a key by state and hash. It is kept for lists
-	// and maps alone: many ops on a large one must not copy it as many times.
+	old     []byte // the previous values, concatenated
+	// newest maps a key, by state and hash, to its newest record. It is kept only for lists and maps, so that many ops on a large
+	// one copy it only once.
 	newest map[undoKey]int
 }
 

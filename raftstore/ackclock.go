@@ -8,13 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ackClock remembers for each peer the newest send time of a message that the
-// peer accepted from this node as leader of a term.
+// ackClock records, for each peer, when this node sent the newest message that the peer accepted from it as the leader of a term.
 //
-// Raft's own VerifyLeader counts any answer that arrives after the question,
-// also one that was sent before it: a leader that was stopped for a while finds
-// such answers in its socket buffers and would believe it still leads. Counting
-// by send time closes that.
+// Raft's own VerifyLeader counts any answer that arrives after the check starts, even if it was sent earlier. A leader that was
+// paused finds such answers in its socket buffers, and would believe that it still leads. Counting by send time closes that gap.
 type ackClock struct {
 	mu      sync.Mutex
 	acks    map[raft.ServerID]ack

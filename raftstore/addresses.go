@@ -30,11 +30,11 @@ func (*peerAddr) Network() string { return "tcp" }
 // String implements net.Addr.
 func (a *peerAddr) String() string { return *a.text.Load() }
 
-// addressBook has other addresses of nodes than those of Raft's configuration, by node id:
-// hints for dialing, which proves them or not, and nothing else.
+// addressBook holds alternative addresses of nodes, by node id, besides those in Raft's configuration. They are only hints for
+// dialing, and the handshake verifies them.
 type addressBook struct {
 	mu sync.Mutex
-	// met is where a node has answered, said where it says that others reach it.
+	// met holds the address at which each node has answered, and said the address that it advertises.
 	met, said map[string]string
 	// agents are the nodes that answered as one.
 	agents map[string]bool
@@ -81,7 +81,7 @@ func (b *addressBook) note(m map[string]string, id, address string) {
 	}
 }
 
-// each calls f with the id of every node that the book has something of.
+// each calls f with the id of every node in the book.
 func (b *addressBook) each(f func(id string)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,7 +95,7 @@ func (b *addressBook) each(f func(id string)) {
 	}
 }
 
-// hints returns the addresses of a node beside the one that Raft's configuration has.
+// hints returns a node's addresses other than the one in Raft's configuration.
 func (b *addressBook) hints(id, configured string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -128,8 +128,8 @@ func (b *addressBook) silent(id, address string) {
 	}
 }
 
-// dialMember is dial for a member of Raft's configuration, wherever it is by now. Each
-// address has its share of the time, so that one that swallows packets leaves some.
+// dialMember dials a member of Raft's configuration at each of its known addresses. Each address gets a share of the time, so that
+// one that drops packets cannot use it all.
 func (p *peerPort) dialMember(ctx context.Context, kind connKind, id, configured string) (net.Conn, answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
@@ -149,8 +149,8 @@ func (p *peerPort) dialMember(ctx context.Context, kind connKind, id, configured
 	return nil, answer{}, errors.Join(errs...)
 }
 
-// chooseAddress looks whether the address of this node in InitialCluster still leads here.
-// The list is that of the first start, and a node may have moved since.
+// chooseAddress checks whether this node's address in InitialCluster still leads here. The list dates from the first start, and the
+// node may have moved since.
 func (n *Node) chooseAddress(ctx context.Context) {
 	bound, ok := n.port.ln.Addr().(*net.TCPAddr)
 	listed := n.cfg.listedAddress()
@@ -171,9 +171,8 @@ func (n *Node) chooseAddress(ctx context.Context) {
 // addressPeriod is how often a node looks for members that have moved.
 const addressPeriod = time.Second
 
-// followAddresses keeps the members in touch after some, or all, have moved. Without a
-// leader a node asks the addresses that it was started with who is there, and thereby says
-// where it is itself; the leader writes down what is so.
+// followAddresses keeps the members connected after some or all of them have moved. Without a leader, a node greets the addresses
+// that it was started with, which also announces its own address. The leader records the current addresses in Raft's configuration.
 func (n *Node) followAddresses() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -199,7 +198,7 @@ func (n *Node) followAddresses() {
 	}
 }
 
-// recordAddresses changes Raft's configuration for members that are not where it says.
+// recordAddresses updates Raft's configuration for members that have moved.
 func (n *Node) recordAddresses(ctx context.Context) {
 	for _, s := range n.servers() {
 		n.recordAddress(ctx, s)
@@ -233,12 +232,11 @@ func (n *Node) recordAddress(ctx context.Context, s raft.Server) {
 	}
 }
 
-// movedFrom reports whether a member is at an address no more. This node may not reach itself
-// by the one that leads the others to it, as behind NAT: that nothing comes back proves
-// nothing then.
+// movedFrom reports whether a member has left an address. Behind NAT, this node may be unable to reach itself at the address that
+// others use, so the lack of an answer proves nothing about its own address.
 func (n *Node) movedFrom(ctx context.Context, id, address string) bool {
 	if id == n.ID() && isLoopback(address) {
-		return true // for the others it always was
+		return true // the others could never reach it there
 	}
 	err := n.lookFor(ctx, id, address)
 	if id == n.ID() {
@@ -262,8 +260,7 @@ func isLoopback(address string) bool {
 	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }
 
-// checkListed refuses a first member that others would look for at another address than it
-// tells them.
+// checkListed refuses an initial member whose advertised address differs from its address in the list.
 func (n *Node) checkListed() error {
 	if listed := n.cfg.listedAddress(); listed != "" && listed != n.Address() {
 		return fmt.Errorf("raftstore: invalid configuration: PeerAdvertise %s is not the address of %s in InitialCluster, %s", n.Address(), n.cfg.NodeName, listed)

@@ -7,15 +7,15 @@ import (
 	"net"
 )
 
-// An agent is a member that never has a vote and comes and goes. Majorities are counted without it,
-// and the cluster can do without its data directory.
+// An agent is a non-voting member that may join and leave freely. It does not count towards majorities, and the cluster does not
+// depend on its data directory.
 
-// agentList is what an agent says in the place of the list of initial members.
+// agentList is what an agent sends in place of the list of initial members.
 const agentList = "agent"
 
-// agentPatience is how many heartbeat timeouts an agent hears nothing before it counts the leader as
-// gone: it stands for no election, and a message to each of hundreds of agents ten times a second is
-// most of what they cost. agentBeat is how many lie between two heartbeats to one.
+// agentPatience is how many heartbeat timeouts an agent waits before it considers the leader gone. agentBeat is how many lie
+// between two heartbeats to an agent. Both are long because agents never stand for election, and frequent heartbeats to hundreds of
+// agents would be their main cost.
 const agentPatience, agentBeat = 10, 2
 
 // checkRole refuses a data directory that was used in the other role.
@@ -30,17 +30,17 @@ func checkRole(path string, rec identityRecord, cfg Config) error {
 	return fmt.Errorf("%w: %s is the data directory of a node that may have a vote: start it without --agent, or give the agent a directory of its own", ErrRole, path)
 }
 
-// IsAgent reports whether this node never has a vote.
+// IsAgent reports whether this node is an agent, which never votes.
 func (n *Node) IsAgent() bool { return n.cfg.Agent }
 
-// isAgent reports whether a node was started as one.
+// isAgent reports whether a node was started as an agent.
 func (h hello) isAgent() bool { return h.List == agentList }
 
 // DialMember opens an rpc connection to the member that answers at a peer address. It is for an agent that is not a member yet.
 //
 // # Errors
 //
-// ErrPeerUnreachable, ErrWrongCluster, ErrNotMember: the node there belongs to no cluster itself.
+// ErrPeerUnreachable, ErrWrongCluster, or ErrNotMember if the node at the address belongs to no cluster.
 func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error) {
 	h, err := n.port.askHello(ctx, "", address)
 	if err != nil {
@@ -65,7 +65,7 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 //
 // # Errors
 //
-// Those of AddMember; ErrNameTaken: a member that is there, or one with a vote, has the name, the address or the id.
+// The errors of AddMember, and ErrNameTaken if a running member or a voter has the name, the address or the id.
 func (n *Node) AddAgent(ctx context.Context, id, name, address string, names func(id string) string) error {
 	for _, m := range n.Members() {
 		if known := names(m.ID); known != "" {
@@ -90,10 +90,10 @@ func (n *Node) AddAgent(ctx context.Context, id, name, address string, names fun
 	return n.AddMember(ctx, id, address, false)
 }
 
-// forgetStrangers drops what this node keeps of nodes that are members no more: agents come and go.
+// forgetStrangers drops this node's data about former members, which accumulates as agents join and leave.
 func (n *Node) forgetStrangers() {
 	if _, member := n.member(n.ID()); !member {
-		return // it does not know the members yet
+		return // this node does not know the members yet
 	}
 	listed := map[string]bool{}
 	for _, s := range n.servers() {

@@ -31,7 +31,7 @@ func (n *Node) OpenSnapshot(ctx context.Context) (file io.ReadCloser, size int64
 	return nil, 0, fmt.Errorf("raftstore: take snapshot: %w", err)
 }
 
-// newestSnapshot opens the one on disk, after which nothing was applied.
+// newestSnapshot opens the newest snapshot on disk. It is used if nothing has been applied since.
 func (n *Node) newestSnapshot() (io.ReadCloser, int64, error) {
 	list, err := n.snaps.List()
 	if err != nil {

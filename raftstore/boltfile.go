@@ -10,11 +10,10 @@ import (
 	"os"
 )
 
-// boltFile reads a bbolt database without mapping it into memory. bbolt itself
-// trusts what it maps: of a file that is cut short, or whose pages point nowhere,
-// it dies with a signal or a panic that nobody can catch, in a goroutine of its
-// own: so its pages are walked first, and what bbolt's own check at opening panics
-// of is looked for here, since that panic unmaps the file under its goroutine.
+// boltFile reads a bbolt database without mapping it into memory, to validate it before bbolt opens it. bbolt trusts the file: if
+// it is truncated or its pages point nowhere, bbolt dies with a signal, or panics in its own goroutine where nobody can recover.
+// boltFile therefore walks all pages first. It also looks for the faults on which bbolt's own check panics at opening, because that
+// panic unmaps the file while bbolt's goroutine still reads it.
 //
 // The layout is that of bbolt's file format 2, in the byte order of the machine:
 //
@@ -47,8 +46,7 @@ const (
 
 var errBoltFile = errors.New("the file is not a complete database")
 
-// checkBoltFile walks every page that the database at path uses. A file that is
-// not there, or empty, is one that bbolt makes.
+// checkBoltFile walks every page that the database at path uses. A missing or empty file passes, because bbolt will create it.
 func checkBoltFile(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -74,7 +72,7 @@ func checkBoltFile(path string) error {
 	return err
 }
 
-// meta finds the newer one of the two metas that are whole, and the root in it.
+// meta finds the newer of the intact meta pages, and returns its root.
 func (b *boltFile) meta() (root uint64, err error) {
 	newest, found := uint64(0), false
 	for _, at := range b.metaPlaces() {
@@ -99,8 +97,7 @@ func (b *boltFile) meta() (root uint64, err error) {
 	return root, nil
 }
 
-// metaPlaces returns where the second meta may be, which is behind the first page
-// whatever size that has.
+// metaPlaces returns the possible offsets of the second meta page, one for each page size.
 func (b *boltFile) metaPlaces() []int64 {
 	places := []int64{0}
 	for size := int64(1 << 9); size <= 1<<16; size <<= 1 {
@@ -118,8 +115,7 @@ func (b *boltFile) read(at, n int64) ([]byte, error) {
 	return buf, err
 }
 
-// keyRange is where the keys of a page must be: from min on, and below max. nil
-// is no bound.
+// keyRange is the range [min, max) in which the keys of a page must lie. A nil bound is unlimited.
 type keyRange struct{ min, max []byte }
 
 // boltPage is the place of a page in the file.
@@ -128,11 +124,10 @@ type boltPage struct {
 	at, room int64
 	branch   bool
 	elements []byte
-	whole    []byte // its bytes, if they are few
+	whole    []byte // the page's bytes, if it is small
 }
 
-// page reads the head and the elements of a page, and takes it and what overflows
-// from it as used.
+// page reads the header and the elements of a page, and marks the page and its overflow pages as used.
 func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 	p := boltPage{id: id, at: int64(id) * b.pageSize}
 	if id < boltFirstPage || id >= b.pages || depth > boltMaxDepth {
@@ -176,8 +171,8 @@ func (b *boltFile) key(p *boltPage, place, size int64) ([]byte, error) {
 	return b.read(p.at+place, size)
 }
 
-// walk follows a page and everything below it. Keys must rise and be within what
-// the pages above say; it returns the last one, nil if there is none.
+// walk checks a page and everything below it. Keys must ascend, and lie within the range that the parent pages give. It returns the
+// last key, or nil if there is none.
 func (b *boltFile) walk(id uint64, depth int, in keyRange) (last []byte, err error) {
 	p, err := b.page(id, depth)
 	if err != nil {
@@ -226,8 +221,8 @@ func (b *boltFile) walk(id uint64, depth int, in keyRange) (last []byte, err err
 	return last, nil
 }
 
-// bucket follows the value of a bucket: its root and a sequence; without a root
-// its only page follows within the value.
+// bucket checks the value of a bucket, which holds its root and a sequence. A bucket without a root has its only page inline in the
+// value.
 func (b *boltFile) bucket(at, size int64, depth int, bad error) error {
 	const header = 16
 	if size < header {

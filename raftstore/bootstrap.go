@@ -15,11 +15,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pollHello is how often a node asks again what it waits for from others.
+// pollHello is how often a node polls the other nodes while it waits for them.
 const pollHello = 50 * time.Millisecond
 
-// firstTell and tellMissing are when, and then how often, a node says for whom it
-// waits.
+// firstTell is when a node first logs which members it is waiting for, and tellMissing is how often it repeats that.
 const firstTell, tellMissing = 2 * time.Second, 10 * time.Second
 
 // canonicalList writes a member list so that equal lists are equal strings:
@@ -45,21 +44,20 @@ func clusterIDOf(members []initialRecord) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// formation finds out the node ids of the first members. Every node does it for
-// itself; what they find is the same because each id is fixed on disk before it
-// is told to anyone.
+// formation discovers the node ids of the initial members. Every node does this independently. They all get the same result,
+// because each id is stored on disk before it is sent to anyone.
 type formation struct {
 	members []InitialMember
 	self    *identity
-	said    time.Time        // when it was last told who is missing
-	why     map[string]error // by name: what became of the last question
+	said    time.Time        // when the missing members were last logged
+	why     map[string]error // by name: the error of the last request
 	ask     func(ctx context.Context, address string) (hello, error)
 	waits   func() // called when a member is not there; may be nil
 	logger  *slog.Logger
 }
 
-// run returns the first members, sorted by id, when all have answered with the
-// same list, or when one of them has settled it before with this node in it.
+// run returns the initial members, sorted by id. It waits until all have answered with the same list, or until one of them has
+// already formed the cluster with this node in it.
 //
 // Errors: ErrInitialClusterMismatch, ErrNotMember, ErrTimeout.
 func (f *formation) run(ctx context.Context) ([]initialRecord, error) {
@@ -108,7 +106,7 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 			r.err = fmt.Errorf("%w: %s answers there and belongs to cluster %s, whose initial members [%s] differ from this node's "+
 				"initial-cluster: stop that node, or correct the address", ErrWrongCluster, r.h.Name, r.h.ClusterID, recordList(r.h.Initial))
 		}
-		// A question that was broken off tells less than the one before.
+		// The error of a cancelled request says less than the previous one.
 		if ctx.Err() == nil || f.why[r.m.Name] == nil {
 			f.why[r.m.Name] = r.err
 		}
@@ -131,10 +129,9 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 	return nil, nil
 }
 
-// meant reports whether an answer can be of the cluster that this node's list names.
-// A cluster that is settled is another one if its first members are neither all in
-// the list nor have this node's entry: then somebody else has the address, perhaps
-// not for long, and nothing is said about this node.
+// meant reports whether an answer can come from the cluster that this node's list names. An existing cluster is a different one if
+// its initial members are not all in the list and do not include this node. Some other node then holds the address, perhaps only
+// briefly, and its answer says nothing about this node.
 func (f *formation) meant(h hello) bool {
 	if h.ClusterID == "" || len(h.Initial) == 0 || h.List == f.self.list {
 		return true
@@ -155,8 +152,8 @@ func recordList(records []initialRecord) string {
 	return canonicalList(members)
 }
 
-// check compares one answer with what this node was told. It returns the
-// settled members if the answering node already has a cluster with this one.
+// check compares one answer with this node's configuration. It returns the initial members if the answering node already has a
+// cluster that includes this node.
 func (f *formation) check(m InitialMember, h hello) ([]initialRecord, error) {
 	own := f.self.nodeID()
 	if h.ClusterID != "" {
@@ -203,8 +200,7 @@ func (f *formation) missing(found map[string]initialRecord) string {
 	return strings.Join(names, ", ")
 }
 
-// ensureCluster sees to it that a node that does not join has a cluster id and
-// first members on disk.
+// ensureCluster makes sure that a node which does not join has a cluster id and its initial members on disk.
 func (n *Node) ensureCluster(ctx context.Context) error {
 	if n.self.clusterID() != "" {
 		return n.checkForeign(ctx)
@@ -227,8 +223,7 @@ func (n *Node) ensureCluster(ctx context.Context) error {
 			return err
 		}
 	}
-	// On disk before the log is touched: a crash in between is healed by
-	// bootstrapping again with exactly these members.
+	// Store the members before touching the log. After a crash in between, the node bootstraps again with exactly these members.
 	return n.self.update(func(r *identityRecord) {
 		r.ClusterID, r.Initial = clusterIDOf(members), members
 	})

@@ -7,12 +7,10 @@ import (
 	"time"
 )
 
-// checkForeign refuses a data directory of another cluster than the one that the
-// node was told of: initial-cluster is not looked at once there is a cluster, so
-// that nobody would notice. Where the list is the one that the directory was made
-// with, nobody is asked. Otherwise the members may have changed since, so one that
-// is of this cluster outweighs all that are not, and who is silent counts for
-// nothing.
+// checkForeign refuses a data directory that belongs to a different cluster than the members of initial-cluster. The mistake would
+// otherwise go unnoticed, because that list is ignored once a cluster exists. If the list is the one that created the directory, no
+// node is asked. Otherwise the members may have changed since, so one node of this cluster outweighs all foreign ones, and silent
+// nodes are ignored.
 //
 // Error: ErrWrongCluster.
 func (n *Node) checkForeign(ctx context.Context) error {
@@ -39,18 +37,17 @@ func (n *Node) checkForeign(ctx context.Context) error {
 	return foreign
 }
 
-// foundMember is one of initial-cluster with the cluster that it says it is of.
+// foundMember is a member of initial-cluster, with the cluster that it reports.
 type foundMember struct {
 	InitialMember
 	clusterID string
 }
 
-// foreignLimit bounds the wait for members that are silent. One that is down refuses
-// at once.
+// foreignLimit limits the wait for silent members. A member that is down refuses the connection at once.
 const foreignLimit = 5 * time.Second
 
-// askInitial asks all others of initial-cluster at once and returns those that
-// answer within foreignLimit, in the order of the list.
+// askInitial asks all other members of initial-cluster concurrently, and returns those that answer within foreignLimit, in the
+// order of the list.
 func (n *Node) askInitial(ctx context.Context) []foundMember {
 	ctx, cancel := context.WithTimeout(ctx, foreignLimit)
 	defer cancel()

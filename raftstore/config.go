@@ -34,18 +34,14 @@ type Config struct {
 	// PeerListen is the host:port for connections of other nodes. Port 0 takes
 	// a free one.
 	PeerListen string
-	// PeerAdvertise is the host:port under which others reach this node.
-	// Default: the address of this node in InitialCluster, else the bound
-	// address if it is not that of all interfaces, with the host as PeerListen
-	// has it.
+	// PeerAdvertise is the host:port at which other nodes reach this node. It defaults to this node's address in InitialCluster, or
+	// else to the host of PeerListen with the bound port, unless that host means all interfaces.
 	PeerAdvertise string
-	// PeerTLS has the files that secure connections between nodes, all three of
-	// them, or none: then there is no TLS. The certificate must be for
-	// <NodeName>.node.holdfast, for both ends.
+	// PeerTLS names the files that secure connections between nodes: either all three, or none for no TLS. The certificate must be
+	// valid for <NodeName>.node.holdfast, as both client and server.
 	PeerTLS tlsfiles.Files
-	// InitialCluster lists all first members, this node included, in any order
-	// and the same on each. Empty: a new data directory becomes a cluster of
-	// one. It is not looked at once the node belongs to a cluster.
+	// InitialCluster lists all initial members, including this node. It must be the same on every node, in any order. If it is
+	// empty, a new data directory becomes a single-node cluster. It is ignored once the node belongs to a cluster.
 	InitialCluster []InitialMember
 	// OnWait, if set, is called when the node finds that other first members are not there
 	// yet, and waits for them.
@@ -54,7 +50,7 @@ type Config struct {
 	// the leader of an existing cluster. Not together with InitialCluster.
 	Join bool
 
-	// Agent makes the node a member that never has a vote, see [Node.AddAgent]. Together with Join.
+	// Agent makes the node a member that never votes; see [Node.AddAgent]. It requires Join.
 	Agent bool
 
 	// HeartbeatTimeout is how long a follower waits for the leader before it
@@ -63,8 +59,7 @@ type Config struct {
 	// ElectionTimeout is how long a candidate waits for votes; at least
 	// HeartbeatTimeout.
 	ElectionTimeout time.Duration
-	// LeaderLease is how long a leader without contact to a majority goes on;
-	// at most HeartbeatTimeout.
+	// LeaderLease is how long a leader keeps leading without contact to a majority. It must not exceed HeartbeatTimeout.
 	LeaderLease time.Duration
 	// CommitTimeout is how soon followers learn of a commit when nothing new is
 	// proposed.
@@ -92,8 +87,8 @@ type Config struct {
 	MaxPending      int
 	MaxPendingBytes int64
 
-	// Versions are the cluster versions that this node says it supports. Default:
-	// those of the build; a lower maximum keeps the cluster's version down.
+	// Versions is the range of cluster versions that this node advertises. It defaults to the build's range. A lower maximum keeps
+	// the cluster's version from rising.
 	Versions coordinator.Versions
 
 	// NoFsync skips fsync of the log. A crash of the machine then loses
@@ -103,15 +98,13 @@ type Config struct {
 	// with its name, inside the watched time: one that blocks is a hung disk.
 	StoreHook func(op string)
 
-	// Metrics is the registry of the node's metrics, one a node. Default: they
-	// are counted and shown to nobody.
+	// Metrics is the node's own metrics registry. By default, metrics are counted but not registered anywhere.
 	Metrics prometheus.Registerer
 	// Logger receives everything this node logs. Default: discard.
 	Logger *slog.Logger
-	// Exit is what a node does that must stop: a hung disk, a failed
-	// checksum, a state machine that reports a broken invariant. It is called
-	// at most once. Default: log the reason and end the process with status 70.
-	// If it returns, the node stays up but applies nothing any more.
+	// Exit is called, at most once, when the node must stop: for a hung disk, a failed checksum, or a broken invariant of the state
+	// machine. By default it logs the reason and ends the process with status 70. If it returns, the node stays up but applies no
+	// more entries.
 	Exit func(reason string)
 }
 
@@ -254,8 +247,7 @@ func (c Config) raftConfig(id string) *raft.Config {
 	rc.MaxAppendEntries = maxAppendEntries
 	rc.BatchApplyCh = true
 	rc.PreVoteDisabled = false
-	// A removed node stays up as a follower without a vote, so that its other
-	// services can say what happened.
+	// A removed node stays up as a non-voting follower, so that its other services can report what happened.
 	rc.ShutdownOnRemove = false
 	rc.SnapshotThreshold = c.SnapshotThreshold
 	rc.SnapshotInterval = c.SnapshotInterval
@@ -265,12 +257,11 @@ func (c Config) raftConfig(id string) *raft.Config {
 	return rc
 }
 
-// maxAppendEntries bounds what Raft takes from the queue at once, one message to a
-// follower and one batch for the state machine. The library sends one message for each
-// write of its own, so that a smaller bound holds many callers back. A larger one costs a
-// follower that is behind: what boundEntries takes from its messages is read again.
+// maxAppendEntries limits the entries that Raft takes from the queue at once, sends in one message, and applies in one batch. The
+// library sends one message for each of its own writes, so a smaller limit would hold many callers back. A larger one is costly for
+// a lagging follower, because the entries that boundEntries cuts from its messages are read again.
 const maxAppendEntries = 256
 
-// maxAppendBytes bounds the commands in one message, but not below one command:
-// heartbeats wait while a follower writes it.
+// maxAppendBytes limits the size of one message, because heartbeats wait while a follower writes it. A message always has at least
+// one command.
 const maxAppendBytes = 16 << 20

@@ -16,8 +16,7 @@ type connQueue struct {
 }
 
 func newConnQueue(addr net.Addr, port <-chan struct{}) *connQueue {
-	// The buffer holds what arrives between the handshake and the reader's next
-	// Accept, and what arrives before the reader is there at all.
+	// The buffer holds connections that arrive before the reader's next Accept, or before there is a reader at all.
 	return &connQueue{addr: addr, conns: make(chan net.Conn, 64), port: port, closed: make(chan struct{})}
 }
 
@@ -57,7 +56,7 @@ func (q *connQueue) Close() error {
 // Addr implements net.Listener with the advertised address.
 func (q *connQueue) Addr() net.Addr { return q.addr }
 
-// drain closes what nobody accepted.
+// drain closes the connections that were never accepted.
 func (q *connQueue) drain() {
 	for {
 		select {

@@ -25,7 +25,7 @@ const (
 	storeFile    = "raft.db"
 )
 
-// lostFound is what a new file system of ext2 to ext4 has in its root.
+// lostFound is the directory that a new ext2, ext3 or ext4 file system has in its root.
 const lostFound = "lost+found"
 
 // dataDirFormat is the layout this build writes, and the newest it reads.
@@ -45,8 +45,7 @@ type identityRecord struct {
 	NodeID string `json:"node_id"`
 	// ClusterID is empty until the node belongs to a cluster.
 	ClusterID string `json:"cluster_id,omitempty"`
-	// Initial is what the log was or is to be bootstrapped with; empty for a
-	// node that was added later.
+	// Initial lists the members that the log is bootstrapped with. It is empty for a node that was added later.
 	Initial []initialRecord `json:"initial,omitempty"`
 	// StoreMade says that the log store was made. If it is missing later, votes
 	// and acknowledged entries are lost, and the node must not come back under
@@ -55,11 +54,11 @@ type identityRecord struct {
 	// ClusterVersion is the highest cluster version that was applied here, if it
 	// is above the first, so that a build that does not support it does not start.
 	ClusterVersion uint32 `json:"cluster_version,omitempty"`
-	// Admitted says that the log had a record of this node: it was wholly a member.
+	// Admitted is set once the log has had a record of this node, which makes it a full member.
 	Admitted bool `json:"admitted,omitempty"`
 	// Removed says that a leader confirmed that this node is no member any more.
 	Removed bool `json:"removed,omitempty"`
-	// Agent says that the node never has a vote.
+	// Agent is set if the node is an agent, which never votes.
 	Agent bool `json:"agent,omitempty"`
 	// Seed is set in a directory that was made from a snapshot.
 	Seed *seedRecord `json:"seed,omitempty"`
@@ -129,8 +128,7 @@ func (d *dataDir) checkFormat() error {
 	return nil
 }
 
-// initFormat claims a new directory. It refuses one that holds files of
-// something else, which would be mixed with ours for ever.
+// initFormat claims a new directory. It refuses a directory with foreign files, which could never be separated from ours again.
 func (d *dataDir) initFormat() error {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
@@ -214,7 +212,7 @@ func (d *dataDir) replace(tmp, name string) error {
 	return nil
 }
 
-// streamFile is writeFile for what does not fit the memory twice.
+// streamFile is like writeFile, for content that is too large to buffer in memory.
 func (d *dataDir) streamFile(name string, write func(io.Writer) error) error {
 	tmp := d.file(name) + tmpSuffix
 	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
@@ -238,5 +236,5 @@ func writeSynced(path string, data []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// close gives the lock up.
+// close releases the lock.
 func (d *dataDir) close() error { return d.lock.Close() }

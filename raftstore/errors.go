@@ -12,13 +12,12 @@ import (
 type Class int
 
 const (
-	// Unknown: the command may or may not have been applied, or may yet be.
-	// Send it again with the same id. It is the zero value because it is the
-	// only safe guess.
+	// Unknown means that the command may have been applied, or may still be. Send it again with the same id. This is the zero value
+	// because it is the only safe guess.
 	Unknown Class = iota
-	// NotApplied: the command did not enter the log and never will by itself.
+	// NotApplied means that the command did not enter the log, and never will unless it is sent again.
 	NotApplied
-	// Final: the command was applied and its result is the answer.
+	// Final means that the command was applied, and its result is the answer.
 	Final
 )
 
@@ -55,8 +54,7 @@ var (
 	ErrTimeout = errors.New("raftstore: timed out waiting for the outcome")
 	// ErrAborted: Raft gave the entry up for another reason (unknown).
 	ErrAborted = errors.New("raftstore: proposal aborted")
-	// ErrHalted: the node stopped applying entries because going on was not
-	// safe (unknown). The reason went to Config.Exit.
+	// ErrHalted: the node stopped applying entries because continuing was not safe (unknown). The reason went to Config.Exit.
 	ErrHalted = errors.New("raftstore: node is halted")
 )
 
@@ -72,8 +70,8 @@ var (
 	// ErrWrongCluster: the peer, data directory or snapshot belongs to another
 	// cluster.
 	ErrWrongCluster = errors.New("raftstore: belongs to another cluster")
-	// ErrWrongNode: another node than the expected one answers at an address. A
-	// wiped node at an old address is a new member.
+	// ErrWrongNode: a node other than the expected one answers at an address. A wiped node at an old address counts as a new
+	// member.
 	ErrWrongNode = errors.New("raftstore: another node answers at this address")
 	// ErrInitialClusterMismatch: two nodes were started with different lists of
 	// initial members.
@@ -100,7 +98,7 @@ var (
 	ErrBadSnapshot = errors.New("raftstore: snapshot is damaged")
 	// ErrBadCommand: an entry of the log has no valid envelope.
 	ErrBadCommand = errors.New("raftstore: log entry is damaged")
-	// ErrHandshake: a peer connection did not begin as it must.
+	// ErrHandshake: a peer connection began with an invalid handshake.
 	ErrHandshake = errors.New("raftstore: bad handshake")
 	// ErrWrongCertificate: a node presents a certificate that is not its own.
 	ErrWrongCertificate = errors.New("raftstore: wrong certificate")
@@ -109,13 +107,12 @@ var (
 // newMember is the remedy for a data directory that cannot be used any more.
 const newMember = "if other members have the data, remove this one, empty the directory and add it as a new member; otherwise restore a copy of the directory"
 
-// damaged makes an ErrDataDirCorrupt of what was found, with the remedy.
+// damaged wraps a finding in ErrDataDirCorrupt, and adds the remedy.
 func damaged(found error) error {
 	return fmt.Errorf("%w: %w: %s", ErrDataDirCorrupt, found, newMember)
 }
 
-// classified carries the class beside the error for those sentinels that do
-// not determine it.
+// classified attaches a class to an error whose sentinel does not determine it.
 type classified struct {
 	class Class
 	err   error

@@ -26,14 +26,13 @@ type fsm struct {
 	machine *coordinator.Machine
 	keyed   *keyedState
 	metrics *coordinator.Metrics
-	// commands counts what was applied since the node started. Not state.
+	// commands counts the commands applied since the node started. It is not replicated.
 	commands uint64
-	// restored is the index of the last command in the snapshot that this node
-	// last loaded. Not state.
+	// restored is the index of the last command in the snapshot that this node last loaded. It is not replicated.
 	lastIndex, restored uint64
 	// version is the machine's cluster version, for readers without the lock.
 	version atomic.Uint32
-	// clock is the node's, for metrics alone. nil: the node does not serve yet.
+	// clock is the node's clock, used only for metrics. It is nil until the node serves.
 	clock atomic.Pointer[func() time.Time]
 
 	// sizes, where it is set, counts the bytes of coordinator records by kind.

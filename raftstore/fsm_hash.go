@@ -18,9 +18,8 @@ import (
 // hashesKept is how many marked hashes a node remembers.
 const hashesKept = 16
 
-// hashLog keeps the hash of the whole state at each index that a MarkHash
-// command marked. Replicas are equal if and only if their hashes at the same
-// index are. The view is taken in Apply; the hash is computed beside it.
+// hashLog keeps the hash of the whole state at each index that a MarkHash command marked. Replicas are equal if and only if their
+// hashes at the same index are. Apply captures the view, and the hash is computed in the background.
 type hashLog struct {
 	mu   sync.Mutex
 	list []*markedHash
@@ -59,9 +58,9 @@ func (l *hashLog) find(index uint64) *markedHash {
 	return nil
 }
 
-// hash covers every record and the keyed state, by content and not by layout. From cluster version 2 on the texts
-// of errors are no part of it: two builds may word them differently. A view has one user at a time, since the texts
-// are away meanwhile.
+// hash returns a hash of every record and of the keyed state, by content and not by layout. From cluster version 2 on it excludes
+// the texts of errors, which two builds may word differently. It removes those texts from the view temporarily, so no one else may
+// use the view meanwhile.
 func (v *fsmView) hash() (string, error) {
 	d := xxhash.New()
 	var size [8]byte

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// keyedState lets the coordinator's machine steer the keyed state. What the
-// machine may never ask for (a version of an unknown subtask, say) is a broken
-// invariant: it is remembered and halts the node.
+// keyedState lets the coordinator's machine control the keyed state. An impossible request, such as for a version of an unknown
+// subtask, is a broken invariant: it is recorded, and halts the node.
 type keyedState struct {
 	store    *keyed.Store
 	broken   error
@@ -60,7 +59,7 @@ func KeyedState(id uint32, d *holdfastv1.StateDescriptor, maxBytes int64) keyeds
 
 func keyedType(d *holdfastv1.StateDescriptor) keyedstate.Type {
 	switch {
-	case len(d.GetMigrates()) > 0: // a version stands before each value
+	case len(d.GetMigrates()) > 0: // each value is prefixed with its type version
 	case d.GetType() == "int64":
 		return keyedstate.TypeInt64
 	case d.GetType() == "float64":
@@ -110,7 +109,7 @@ func (k *keyedState) Load(subtask uint64, sections []*holdfastv1.FlushSection) *
 	return FlushRefusal(k.store.Load(subtask, k.columns(sections)))
 }
 
-// columns is valid until its next call.
+// columns converts the sections of a flush. The result is valid until the next call.
 func (k *keyedState) columns(sections []*holdfastv1.FlushSection) []keyedstate.Section {
 	k.sections = k.sections[:0]
 	for _, s := range sections {

@@ -68,7 +68,7 @@ func (f *fsm) Restore(r io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read the keyed state of a snapshot: %w", err)
 	}
-	// Only a clean end says that the checksum over everything fits.
+	// Only a clean EOF confirms that the overall checksum matched.
 	if _, err := br.ReadByte(); !errors.Is(err, io.EOF) {
 		if err == nil {
 			err = errors.New("the snapshot has extra bytes after its end")

@@ -21,15 +21,15 @@ import (
 //	            body: strings, each a 16-bit length and its bytes
 //	4 bytes     CRC32C of everything before
 //
-// The checksum is against programs that speak something else, not against an
-// enemy: that is what TLS is for, below the frames (peertls.go).
+// The checksum detects programs that speak another protocol. It does not stop attackers; TLS does that, below the frames
+// (peertls.go).
 const (
 	frameMagic   = "HFP\n"
 	frameVersion = 1
 	frameHeader  = 8
 	maxFrameBody = 16 << 10
 
-	// tlsHandshake begins every connection with TLS, before a version of 3.x.
+	// tlsHandshake is the first byte of every TLS connection. A version of 3.x follows it.
 	tlsHandshake = 22
 )
 
@@ -56,17 +56,16 @@ const (
 	answerDialerVersion answerCode = 7
 	answerOwnVersion    answerCode = 8
 	answerRemoved       answerCode = 9
-	// answerWrongCertificate: the dialer's certificate is not that of the node
-	// which it says it is.
+	// answerWrongCertificate means that the dialer's certificate does not belong to the node that it claims to be.
 	answerWrongCertificate answerCode = 10
-	// answerNeedsTLS is all that a dialer without TLS is told.
+	// answerNeedsTLS is the only answer that a dialer without TLS gets.
 	answerNeedsTLS answerCode = 11
 )
 
-// errVersion is a frame of another version than this build speaks.
+// errVersion means that a frame has a protocol version that this build does not speak.
 var errVersion = fmt.Errorf("%w: another version of the peer protocol", ErrHandshake)
 
-// versionError is errVersion with the version that came.
+// versionError is errVersion with the version that was received.
 type versionError struct{ got byte }
 
 // Error implements error.
@@ -83,24 +82,23 @@ const runTogether = "run builds of releases that work together, see docs/upgrade
 // errNotReady is the refusal of a node that has no cluster yet.
 var errNotReady = errors.New("raftstore: peer has no cluster yet")
 
-// errRefusedVersion is the refusal of a peer for the sake of the cluster version;
-// its text says which node does not support it.
+// errRefusedVersion is a peer's refusal because of the cluster version. Its text says which node does not support that version.
 var errRefusedVersion = errors.New("raftstore: peer refuses the connection")
 
 // greeting is what the dialer says first.
 type greeting struct {
 	Kind      connKind
-	ClusterID string // empty: not known yet, only with kindHello
+	ClusterID string // empty if not known yet, which is allowed only with kindHello
 	From      string // node id of the dialer
 	FromName  string
-	To        string // node id of the acceptor; empty: not known, only with kindHello
+	To        string // the acceptor's node id; may be empty only with kindHello
 	List      string // kindHello: canonical list of initial members
 	Versions  spokenVersions
-	Address   string // where others reach the dialer; empty: it did not say
+	Address   string // the dialer's advertised address, or empty
 }
 
-// spokenVersions is what a node says of cluster versions: those that it supports,
-// and the one that it has applied, 0 if it has no cluster yet.
+// spokenVersions holds the cluster versions that a node supports, and the version that it has applied, which is 0 if it has no
+// cluster yet.
 type spokenVersions struct {
 	coordinator.Versions
 	Cluster uint32
@@ -128,7 +126,7 @@ type answer struct {
 	hello
 }
 
-// hello is what a node tells about itself in every answer.
+// hello is a node's description of itself, which is part of every answer.
 type hello struct {
 	NodeID    string
 	Name      string
@@ -175,7 +173,7 @@ func readGreeting(r io.Reader) (greeting, error) {
 	if err != nil {
 		return greeting{}, err
 	}
-	// A later build may say more.
+	// A later build may send more fields.
 	if len(fields) < greetingFields {
 		return greeting{}, fmt.Errorf("%w: the greeting has an invalid layout of %d fields", ErrHandshake, len(fields))
 	}
@@ -190,8 +188,8 @@ func readGreeting(r io.Reader) (greeting, error) {
 	return g, nil
 }
 
-// greetingFields is the number of strings that every greeting has, answerFields that of
-// an answer before the initial records.
+// greetingFields is the number of strings in every greeting. answerFields is the number of strings in an answer before the initial
+// records.
 const greetingFields, answerFields = 6, 7
 
 func writeAnswer(w io.Writer, a answer) error {

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// hclogger lets the Raft library log through slog. Only what the library uses
-// does something: levels are the business of the slog handler.
+// hclogger lets the Raft library log through slog. It implements only the methods that the library uses, and leaves levels to the
+// slog handler.
 type hclogger struct {
 	out  *slog.Logger
 	name string
@@ -21,9 +21,8 @@ type hclogger struct {
 
 func newHclog(out *slog.Logger) hclog.Logger { return &hclogger{out: out} }
 
-// slogLevel translates a level. Errors of the library are about one failed
-// message, mostly to a peer that is down: by this project's levels something
-// that may heal by itself.
+// slogLevel translates a level. The library's errors are about single failed messages, usually to a peer that is down. They may
+// heal by themselves, so they become warnings.
 func slogLevel(l hclog.Level) slog.Level {
 	switch l {
 	case hclog.Error, hclog.Warn:
@@ -44,8 +43,8 @@ func (h *hclogger) Log(level hclog.Level, msg string, args ...any) {
 	h.out.Log(context.Background(), l, msg, plainArgs(args)...)
 }
 
-// plainArgs formats the library's lazy values, which slog would print as a
-// list, and calls errors as the rest of the log does.
+// plainArgs formats the library's lazy values, which slog would print as a list, and gives errors the same key as the rest of the
+// log.
 func plainArgs(args []any) []any {
 	out := make([]any, len(args))
 	for i, a := range args {

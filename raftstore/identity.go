@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 )
 
-// identity is what a node knows about itself, and the names of others: to show
-// them, and with TLS to compare them with certificates. It is safe for concurrent
-// use.
+// identity holds a node's own identity and the names of other nodes. The names are for display and, with TLS, for checking
+// certificates. It is safe for concurrent use.
 type identity struct {
 	dir     *dataDir
 	name    string
@@ -68,7 +67,7 @@ func (i *identity) clusterVersion() uint32 {
 	return max(rec.ClusterVersion, coordinator.FirstVersion)
 }
 
-// noteClusterVersion puts a version that was applied on disk.
+// noteClusterVersion stores an applied cluster version on disk.
 func (i *identity) noteClusterVersion(v uint32) error {
 	if v <= max(i.record().ClusterVersion, coordinator.FirstVersion) {
 		return nil
@@ -85,8 +84,7 @@ func (i *identity) record() identityRecord {
 func (i *identity) nodeID() string    { return i.record().NodeID }
 func (i *identity) clusterID() string { return i.record().ClusterID }
 
-// update changes the record on disk first, so that nobody acts on what a crash
-// would take back.
+// update changes the record on disk first, so that nobody acts on a change that a crash would undo.
 func (i *identity) update(change func(*identityRecord)) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -102,8 +100,8 @@ func (i *identity) update(change func(*identityRecord)) error {
 	return nil
 }
 
-// adopt makes a joining node part of the cluster whose leader called it by its
-// random id, which only someone who was told to add it knows.
+// adopt makes a joining node part of the cluster whose leader has addressed it by its random id. Only a leader that was asked to
+// add the node knows that id.
 func (i *identity) adopt(clusterID string) error {
 	if err := i.update(func(r *identityRecord) {
 		if r.ClusterID == "" {
@@ -160,8 +158,7 @@ func (i *identity) spokenVersions() spokenVersions {
 	return spokenVersions{Versions: i.versions, Cluster: i.clusterVersion()}
 }
 
-// judgeVersions refuses a connection between nodes of which one does not support
-// the cluster version that the other one has applied.
+// judgeVersions refuses a connection if either node does not support the cluster version that the other has applied.
 func (i *identity) judgeVersions(theirs spokenVersions) (answerCode, string) {
 	own := i.spokenVersions()
 	if own.Cluster != 0 {
@@ -177,7 +174,7 @@ func (i *identity) judgeVersions(theirs spokenVersions) (answerCode, string) {
 	return answerOK, ""
 }
 
-// judge decides about a connection from its greeting.
+// judge decides from a greeting whether to accept the connection.
 func (i *identity) judge(g greeting) (answerCode, string) {
 	rec := i.record()
 	if g.Kind != kindRaft && g.Kind != kindRPC && g.Kind != kindHello {

@@ -9,10 +9,9 @@ import (
 
 // SnapshotInfo is what a snapshot file holds.
 type SnapshotInfo struct {
-	// ClusterID is the cluster that it was taken of; empty in one that [Refound]
-	// made.
+	// ClusterID is the cluster that the snapshot was taken from. It is empty in a snapshot that [Refound] made.
 	ClusterID string
-	// Index and Term are of the last entry in it.
+	// Index and Term identify the last entry in the snapshot.
 	Index, Term uint64
 	// Sum is the last checksum, which covers every byte before it.
 	Sum uint32
@@ -24,11 +23,11 @@ type SnapshotInfo struct {
 // SnapshotJob is a job in a snapshot.
 type SnapshotJob struct {
 	Summary *holdfastv1.JobSummary
-	// Checkpoints are the pending one and the decided ones, newest first.
+	// Checkpoints lists the pending and the decided checkpoints, newest first.
 	Checkpoints []*holdfastv1.Checkpoint
-	// KeyedBytes are keys and values of its live state.
+	// KeyedBytes is the size of the keys and values in the job's live state.
 	KeyedBytes uint64
-	// Sinks are those of the guarantee EXACTLY_ONCE, with the output that waits.
+	// Sinks lists the EXACTLY_ONCE sinks, with their unpublished output.
 	Sinks []*holdfastv1.SinkDescription
 }
 
@@ -37,8 +36,7 @@ type SnapshotJob struct {
 //
 // # Errors
 //
-// ErrBadSnapshot, with the place, if it is damaged, cut short, no snapshot or of
-// another version.
+// ErrBadSnapshot, with the position, if the input is damaged, truncated, not a snapshot, or of another version.
 func InspectSnapshot(in io.Reader) (SnapshotInfo, error) {
 	info, _, err := decodeSnapshot(in)
 	return info, err
@@ -54,7 +52,7 @@ func decodeSnapshot(in io.Reader) (SnapshotInfo, *fsm, error) {
 	f.sizes = map[string]uint64{}
 	err = f.Restore(r)
 	if bad := r.verified(); err == nil || bad != nil {
-		// What the checksums say is the cause of what the state machine says.
+		// A checksum error is the real cause of the state machine's error.
 		err = bad
 	}
 	if err != nil {

@@ -2,17 +2,16 @@ package raftstore
 
 import "sync"
 
-// hub wakes up those who wait for a change of a job. It carries no facts: a
-// woken reader looks at the state. So a slow one misses nothing, and many
-// changes cost it one look.
+// hub wakes up readers that wait for a job to change. It carries no data: a woken reader looks at the state. A slow reader
+// therefore misses nothing, and reads only once for many changes.
 type hub struct {
 	mu  sync.Mutex
 	all map[chan struct{}]struct{}
 	job map[string]map[chan struct{}]struct{}
 }
 
-// watch returns a channel that gets a value after a change of the job, of any
-// job if it is empty, and the function that ends the watch.
+// watch returns a channel that receives a value after each change of the job, or of any job if job is empty. It also returns a
+// function that ends the watch.
 func (h *hub) watch(job string) (<-chan struct{}, func()) {
 	ch := make(chan struct{}, 1)
 	h.mu.Lock()

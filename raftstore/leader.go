@@ -22,11 +22,9 @@ func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader }
 // Term returns the current Raft term of this node.
 func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 
-// LeaderChanges returns a channel that holds one value after any change of the
-// leader seen by this node, winning and losing leadership included. Values do
-// not pile up: after receiving, look at [Node.Leader] and [Node.IsLeader] for
-// what is so now. The channel holds a value at first. cancel ends the
-// notifications; it may be called more than once.
+// LeaderChanges returns a channel that holds a value after any change of leader that this node sees, including its own election or
+// loss of leadership. Values do not pile up, so after receiving one, check [Node.Leader] and [Node.IsLeader]. The channel initially
+// holds a value. cancel ends the notifications, and may be called more than once.
 func (n *Node) LeaderChanges() (changes <-chan struct{}, cancel func()) {
 	return n.changes.subscribe()
 }
@@ -64,8 +62,8 @@ func (b *broadcast) notify() {
 	}
 }
 
-// observe passes Raft's observations on, and each leader to sawLeader. It uses the filter as a callback, which
-// Raft calls for every observation: its channels may drop one.
+// observe wakes the subscribers on Raft's observations, and passes each leader to sawLeader. It uses the observer's filter as a
+// callback, because Raft calls that for every observation, whereas its channels may drop some.
 func (b *broadcast) observe(r *raft.Raft, sawLeader func(raft.ServerID)) {
 	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		switch seen := o.Data.(type) {
@@ -79,8 +77,8 @@ func (b *broadcast) observe(r *raft.Raft, sawLeader func(raft.ServerID)) {
 	}))
 }
 
-// await starts an operation of Raft and waits for it. Neither the start, while
-// the main loop is busy, nor the Error method of the future knows a context.
+// await starts a Raft operation and waits for it until ctx ends. It is needed because neither starting the operation, which blocks
+// while the main loop is busy, nor the future's Error method takes a context.
 func (n *Node) await(ctx context.Context, awaited string, start func() raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- start().Error() }()

@@ -10,12 +10,10 @@ import (
 // watchLeader wakes Raft when the leader has been silent for the heartbeat
 // timeout.
 //
-// The library looks only when a timer of one to two timeouts fires, which was
-// not set when the leader was last heard but at any time before, and starts
-// over if the silence is too short then. So a follower notices after one to
-// three timeouts, and both followers of three must have noticed before one can
-// win. Looking in time halves that, and allows a timeout that is longer by as
-// much, which a slow disk does not reach.
+// The library checks only when a timer of one to two timeouts fires. That timer is not reset by contact with the leader, and starts
+// over if the silence is still too short. A follower therefore notices a dead leader after one to three timeouts, and in a cluster
+// of three both followers must notice before one can win. Checking on time halves that delay, and so allows a longer timeout that a
+// slow disk does not reach.
 func (n *Node) watchLeader() {
 	timeout := n.cfg.HeartbeatTimeout
 	timer := time.NewTimer(timeout)
@@ -33,7 +31,7 @@ func (n *Node) watchLeader() {
 		if last.IsZero() {
 			last = started
 		}
-		// A silence that begins after this moment cannot be too long before a timeout has passed.
+		// A silence that begins now cannot be too long until a timeout has passed.
 		timer.Reset(timeout)
 		if n.raft.State() != raft.Follower || last.Equal(woken) {
 			continue
@@ -53,8 +51,8 @@ func sentryPatience(timeout time.Duration) time.Duration {
 	return timeout + rand.N(timeout/5)
 }
 
-// wakeRaft lets Raft check now how long the leader has been silent. It does so
-// when its heartbeat timeout gets shorter, by however little.
+// wakeRaft makes Raft check now how long the leader has been silent. Raft does that whenever its heartbeat timeout is shortened, by
+// any amount.
 func (n *Node) wakeRaft() {
 	rc := n.raft.ReloadableConfig()
 	shorter := rc

@@ -7,32 +7,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// logCache keeps the newest entries of the log in memory, for followers and for the
-// state machine. Raft reads each entry once for each follower, and a follower reads it
-// once more when it is committed, which is one message later: of what is not here any
-// more each read is a transaction.
+// logCache keeps the newest entries of the log in memory, for followers and for the state machine. Raft reads each entry once for
+// each follower, and a follower reads it again when it is committed, one message later. Each read that misses the cache costs a
+// database transaction.
 //
-// The library's own cache has no bound but the number of entries.
+// The library's own cache limits only the number of entries, not their size.
 type logCache struct {
 	raft.LogStore
 	// onWrite, if set, is called with the last index of each write that has succeeded.
 	onWrite func(last uint64)
 
 	mu sync.RWMutex
-	// ring has the entries from first to the one before next, each at its index modulo
-	// the length. They are copies: Raft's own are parts of futures with their results.
+	// ring holds the entries in [first, next), each at its index modulo the length. They are copies, because Raft's own entries are
+	// part of futures that hold their results.
 	ring        []raft.Log
 	first, next uint64
 	// bytes is the size of the entries, at most maxBytes.
 	bytes, maxBytes int
 }
 
-// The bounds of a logCache. As many entries as may be undecided, so that none is read
-// from the disk in a cluster that keeps up.
+// The limits of a logCache. It holds as many entries as may be undecided, so that a cluster that keeps up never reads one from
+// disk.
 const (
 	logCacheEntries = 4096
 	logCacheBytes   = 64 << 20
-	// logCacheShare: it takes at most this part of the heap of a small node.
+	// On a small node, the cache takes at most 1/logCacheShare of the heap.
 	logCacheShare = 16
 )
 
@@ -71,7 +70,7 @@ func (c *logCache) place(index uint64) *raft.Log { return &c.ring[index%uint64(l
 // StoreLog implements raft.LogStore.
 func (c *logCache) StoreLog(log *raft.Log) error { return c.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs implements raft.LogStore. What is not on disk is not kept.
+// StoreLogs implements raft.LogStore. It caches entries only after they are on disk.
 func (c *logCache) StoreLogs(logs []*raft.Log) error {
 	if err := c.LogStore.StoreLogs(logs); err != nil {
 		return err
@@ -103,14 +102,14 @@ func (c *logCache) drop() {
 	c.first++
 }
 
-// clear forgets all of them. The caller holds mu.
+// clear forgets all entries. The caller holds mu.
 func (c *logCache) clear() {
 	clear(c.ring)
 	c.first, c.next, c.bytes = 0, 0, 0
 }
 
-// DeleteRange implements raft.LogStore. The entries behind a snapshot go from the front
-// while others are written: what is not deleted stays.
+// DeleteRange implements raft.LogStore. After a snapshot, old entries are deleted while new ones are written, so entries outside
+// the range stay cached.
 func (c *logCache) DeleteRange(first, last uint64) error {
 	c.mu.Lock()
 	if first <= c.first {

@@ -18,10 +18,8 @@ type diskStore interface {
 	Close() error
 }
 
-// logStore watches a diskStore: an operation that does not return in time, and
-// a write that fails, end the node. Raft itself would go on leading with a hung
-// disk (hashicorp/raft issue 503), and after a failed fsync nobody knows what
-// is on the disk.
+// logStore watches a diskStore: an operation that does not return in time, and a write that fails, end the node. Raft itself would
+// keep leading with a hung disk (hashicorp/raft issue 503), and after a failed fsync nobody knows what is on the disk.
 type logStore struct {
 	disk diskStore
 	dog  *watchdog
@@ -93,7 +91,7 @@ func (s *logStore) write(op string, f func() error) error {
 	return err
 }
 
-// withRemedy says what to do about a disk that does not take what is written.
+// withRemedy adds advice to the error of a disk that refuses writes.
 func withRemedy(err error) error {
 	switch {
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
@@ -152,13 +150,11 @@ func (s *logStore) wrote(start time.Time, logs ...*raft.Log) {
 // entries that arrive meanwhile for some 10 ms.
 const deleteChunk = 1024
 
-// DeleteRange implements raft.LogStore. It deletes in parts: cutting the log
-// behind a snapshot can mean hundreds of thousands of entries, and one
-// transaction over them would block the log for seconds.
+// DeleteRange implements raft.LogStore. It deletes in parts: truncating the log after a snapshot can mean hundreds of thousands of
+// entries, and one transaction over them would block the log for seconds.
 //
-// After a crash between two parts the log has no hole: a range that reaches the
-// end is deleted from the end, any other from its beginning, which is that of
-// the log.
+// A crash between two parts must leave no hole in the log. A range that reaches the end of the log is therefore deleted from the
+// end, and any other range from its start, which is the start of the log.
 func (s *logStore) DeleteRange(first, last uint64) error {
 	end, err := s.LastIndex()
 	if err != nil {

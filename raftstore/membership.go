@@ -30,7 +30,7 @@ func (n *Node) Members() []Member {
 	return members
 }
 
-// servers returns the newest configuration. The future is answered already.
+// servers returns the newest configuration. Raft's future for it is already resolved, so this does not block.
 func (n *Node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.ID()) }
@@ -44,17 +44,14 @@ func (n *Node) member(id string) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// AddMember adds the node with this id at this address, or changes address and
-// vote of a member. The node must be up: it is asked for its id first. A new
-// voter is added without a vote and gets it when it has caught up, so that a
-// slow newcomer does not hold up commits. Leader only.
+// AddMember adds the node with this id at this address, or changes the address and the vote of a member. The node must be up,
+// because it is asked for its id first. A new voter starts as a non-voter until it has caught up, so that a slow newcomer does not
+// delay commits. Leader only.
 //
 // # Errors
 //
-// ErrNotLeader, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrTimeout,
-// ErrLeadershipLost; ErrRole: an agent never has a vote.
-// After an error of class unknown look at Members and call it again: the call
-// may be repeated.
+// ErrNotLeader, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrTimeout, ErrLeadershipLost, and ErrRole if an agent is to
+// become a voter. After an error of class Unknown, check Members and call it again; that is safe.
 func (n *Node) AddMember(ctx context.Context, id, address string, voter bool) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -92,8 +89,8 @@ func (n *Node) AddMember(ctx context.Context, id, address string, voter bool) er
 	return n.changeConfig(ctx, "give vote", func() raft.Future { return n.raft.AddVoter(sid, addr, 0, untilDeadline(ctx)) })
 }
 
-// changeAddress writes down where a member is. Who was removed meanwhile stays so, and so does
-// who has a vote: of a member that is known AddNonvoter changes the address alone.
+// changeAddress records a member's new address. A member that was removed meanwhile stays removed. A voter stays a voter, because
+// AddNonvoter changes only the address of an existing member.
 func (n *Node) changeAddress(ctx context.Context, id, address string) error {
 	if _, ok := n.member(id); !ok {
 		return fmt.Errorf("%w: %s", ErrUnknownMember, id)
@@ -138,8 +135,7 @@ func (n *Node) RemoveMember(ctx context.Context, id string) error {
 	return n.changeConfig(ctx, "remove", func() raft.Future { return n.raft.RemoveServer(raft.ServerID(id), 0, untilDeadline(ctx)) })
 }
 
-// untilDeadline returns the time that a change may wait for its turn; zero is
-// without end.
+// untilDeadline returns how long a change may wait for its turn. Zero means no limit.
 func untilDeadline(ctx context.Context) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -172,10 +168,9 @@ func (n *Node) WaitMember(ctx context.Context) error {
 	}
 }
 
-// TransferLeadership hands leadership to a voter, or with an empty id to the
-// one that is furthest. Leader only, for a node that is about to be stopped: a
-// transfer that hangs for DrainTimeout calls Exit, because Raft may then refuse
-// writes for ever (hashicorp/raft issue 696).
+// TransferLeadership hands leadership to a voter or, with an empty id, to the voter with the most recent log. Leader only. It is
+// meant for a node that is about to stop: a transfer that hangs for DrainTimeout calls Exit, because Raft may then refuse writes
+// forever (hashicorp/raft issue 696).
 //
 // # Errors
 //
@@ -206,8 +201,8 @@ func (n *Node) TransferLeadership(ctx context.Context, toID string) error {
 	}
 }
 
-// finishTransfer waits for the end of a transfer whether or not the caller
-// does, and sees to it that a failed one does not go on blocking writes.
+// finishTransfer waits for the end of a transfer, even if the caller does not, and makes sure that a failed transfer does not keep
+// blocking writes.
 func (n *Node) finishTransfer(f raft.Future, start time.Time) error {
 	ctx, cancel := context.WithDeadline(context.Background(), start.Add(n.cfg.DrainTimeout))
 	defer cancel()

@@ -14,9 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// metrics are what a node counts and times as it goes. What can be read off at
-// any time is left to nodeCollector and stateCollector, which cost nothing
-// until somebody asks.
+// metrics holds what a node counts and times as it works. Values that can be read at any time are left to nodeCollector and
+// stateCollector, which cost nothing between scrapes.
 type metrics struct {
 	leaderChanges prometheus.Counter
 	// By Class of the outcome; Final is "decided".
@@ -96,7 +95,7 @@ func (m *metrics) wrote(start time.Time, logs ...*raft.Log) {
 	m.logBytes.Add(float64(bytes))
 }
 
-// snapshot counts a snapshot that was written, or was not.
+// snapshot counts a successful or failed snapshot.
 func (m *metrics) snapshot(start time.Time, w *snapshotWriter, err error) {
 	if err != nil {
 		m.snapshotsFailed.Inc()
@@ -106,7 +105,7 @@ func (m *metrics) snapshot(start time.Time, w *snapshotWriter, err error) {
 	m.snapshotBytes.Set(float64(w.total))
 }
 
-// sawLeader counts the leader that Raft tells of, if it is another one.
+// sawLeader counts a change of leader, if Raft reports a different one.
 func (m *metrics) sawLeader(id raft.ServerID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +133,7 @@ var (
 	snapshotsBytesDesc = prometheus.NewDesc("holdfast_raft_snapshots_disk_bytes", "Size of the log snapshots on disk.", nil, nil)
 )
 
-// nodeCollector reads off a node.
+// nodeCollector reads metrics from a node at each scrape.
 type nodeCollector struct{ n *Node }
 
 // Describe implements prometheus.Collector.
@@ -208,8 +207,7 @@ func number(b bool) float64 {
 	return 0
 }
 
-// bytesBelow adds up the files in a directory. What goes away meanwhile does not
-// count.
+// bytesBelow sums the sizes of the files in a directory. It ignores files that disappear meanwhile.
 func bytesBelow(dir string) (n int64) {
 	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -233,7 +231,7 @@ var (
 	memoryDesc  = prometheus.NewDesc("holdfast_keyed_memory_bytes", "Memory used by the memory backend over all jobs, for current state and the versions that checkpoints keep. What they share counts once.", nil, nil)
 )
 
-// stateCollector reads off the replicated state of a node.
+// stateCollector reads metrics from the replicated state at each scrape.
 type stateCollector struct{ f *fsm }
 
 // Describe implements prometheus.Collector.
@@ -244,8 +242,7 @@ func (c stateCollector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. It reads under the lock and sends
-// without.
+// Collect implements prometheus.Collector. It reads under the lock, and sends after releasing it.
 func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	var out []prometheus.Metric
 	nowMs := int64(0) // nothing has expired
@@ -293,7 +290,7 @@ func keyedMetrics(view *coordinator.View, k *keyed.Store, nowMs int64) []prometh
 		prometheus.MustNewConstMetric(memoryDesc, prometheus.GaugeValue, float64(k.MemoryBytes())))
 }
 
-// register shows collectors in the registry of a configuration, if there is one.
+// register registers collectors with a registry, unless that is nil.
 func register(r prometheus.Registerer, all ...prometheus.Collector) error {
 	if r == nil {
 		return nil

@@ -42,10 +42,8 @@ type Node struct {
 // retainedSnapshots is the number kept on disk.
 const retainedSnapshots = 2
 
-// Open starts the node on its data directory and returns when it takes part in
-// its cluster as far as it can alone: with InitialCluster it first waits until
-// all first members have been met, or ctx ends. A node that joins is returned
-// at once, so that its ID can be told to the leader; see [Node.WaitMember].
+// Open starts the node on its data directory. With InitialCluster, it first waits until it has met all initial members, or ctx
+// ends. A joining node is returned at once, so that its ID can be given to the leader; see [Node.WaitMember].
 //
 // # Errors
 //
@@ -68,7 +66,7 @@ func Open(ctx context.Context, cfg Config, sm StateMachine) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("raftstore: register metrics: %w", err), n.Close())
 	}
 	if n.Membership() == WasRemoved {
-		// Whoever serves on it says what it is; up it is not.
+		// The node is not up; the services on it report its membership.
 		return n, nil
 	}
 	n.logger.Info("node is up", "node", n.ID(), "name", n.Name(), "cluster", n.ClusterID(), "peers", n.Address())
@@ -149,9 +147,8 @@ func newRaft(rc *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.Stab
 // exit calls Config.Exit once.
 func (n *Node) exit(reason string) { n.exitOnce.Do(func() { n.cfg.Exit(reason) }) }
 
-// Close stops the node in order: no new proposals, leadership to another voter,
-// open proposals settled, Raft stopped, files closed. A step that hangs for
-// DrainTimeout calls Exit. Further calls return the same.
+// Close stops the node gracefully. It refuses new proposals, hands leadership to another voter, settles open proposals, stops Raft,
+// and closes the files. A step that hangs for DrainTimeout calls Exit. Further calls return the same result.
 func (n *Node) Close() error {
 	n.stopOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), n.cfg.DrainTimeout)
@@ -180,9 +177,8 @@ func (n *Node) HandOff(ctx context.Context) {
 	}
 }
 
-// Kill stops the node at once, as near to the end of its process as one process
-// can come: connections are cut, leadership is not handed over, open proposals
-// end as unknown. It is for tests.
+// Kill stops the node abruptly, as much like a process crash as is possible within a process: connections are cut, leadership is
+// not handed over, and open proposals end as unknown. It is for tests.
 func (n *Node) Kill() {
 	n.stopOnce.Do(func() {
 		n.port.close()
@@ -251,8 +247,7 @@ func (n *Node) PeerListener() net.Listener { return n.port.rpc }
 //
 // # Errors
 //
-// ErrUnknownMember, ErrWrongNode, ErrWrongCluster, ErrShutdown, or what the
-// network says.
+// ErrUnknownMember, ErrWrongNode, ErrWrongCluster, ErrShutdown, or a network error.
 func (n *Node) DialPeer(ctx context.Context, id string) (net.Conn, error) {
 	m, ok := n.member(id)
 	if !ok {
@@ -262,8 +257,7 @@ func (n *Node) DialPeer(ctx context.Context, id string) (net.Conn, error) {
 	return conn, err
 }
 
-// Snapshot takes a snapshot now and cuts the log behind it. A node that has
-// applied nothing yet has nothing to do.
+// Snapshot takes a snapshot now and truncates the log. It does nothing on a node that has applied nothing yet.
 func (n *Node) Snapshot() error {
 	err := n.await(context.Background(), "snapshot", func() raft.Future { return n.raft.Snapshot() })
 	if err == nil || errors.Is(err, raft.ErrNothingNewToSnapshot) {

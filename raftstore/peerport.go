@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// maxHandshakes bounds the connections that have not said yet what they are.
+// maxHandshakes limits the connections whose handshake is in progress.
 const maxHandshakes = 128
 
 // peerPort is the one port that other nodes connect to. It reads the greeting
@@ -80,8 +80,7 @@ func BoundAddress(listen string, bound net.Addr) string {
 	return net.JoinHostPort(host, port)
 }
 
-// ListenError says what to do about an address that cannot be listened on; key
-// is the name of the setting that has it.
+// ListenError adds advice to the error for an address that cannot be listened on. key is the name of the setting with that address.
 func ListenError(key, address string, err error) error {
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
@@ -158,13 +157,13 @@ func (p *peerPort) greet(conn *peerConn) (greeting, error) {
 		a.Code = answerBadVersion
 		a.Message = fmt.Sprintf("node %s (%s) speaks version %d, but the caller speaks version %d; %s", a.NodeID, a.Name, frameVersion, other.got, runTogether)
 	case err != nil:
-		// Not one of ours: say nothing.
+		// The caller is not a Holdfast node, so do not answer.
 		return g, err
 	default:
 		a.Code, a.Message = p.judge(conn, g)
 	}
-	// Whole, and of one moment: judge makes a joining node a member, and a node that is
-	// settled meanwhile must not name its cluster without the members of it.
+	// Read the whole hello again, at one moment. judge may have made a joining node a member, and a node must never name its
+	// cluster without that cluster's members.
 	a.hello = p.self.hello(a.Applied)
 	if why := p.self.versions.Check(g.Versions.Cluster); g.Versions.Cluster != 0 && why != nil {
 		p.logger.Warn("a cluster tries to reach this node, but this build does not support its cluster version", "node", g.From, "name", g.FromName, "err", why)
@@ -185,7 +184,7 @@ func (p *peerPort) greet(conn *peerConn) (greeting, error) {
 	return g, conn.SetDeadline(time.Time{})
 }
 
-// acceptTLS secures a connection that came, if the port has TLS.
+// acceptTLS secures an incoming connection, if the port has TLS.
 func (p *peerPort) acceptTLS(conn *peerConn, deadline time.Time) error {
 	if p.tls == nil {
 		return nil
@@ -231,7 +230,7 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 	}
 	a, err := p.introduce(ctx, conn, clusterID, kind, id)
 	if a.ClusterID != "" && a.ClusterID == p.self.clusterID() {
-		p.book.note(p.book.met, a.NodeID, address) // also where it is not the one that was looked for
+		p.book.note(p.book.met, a.NodeID, address) // even if it is not the node that was expected
 	}
 	if err == nil && a.isAgent() {
 		p.book.noteAgent(a.NodeID)
@@ -239,8 +238,7 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 	if err != nil {
 		_ = conn.Close()
 		if a.Code == answerDialerVersion && a.ClusterID == clusterID {
-			// Where this node dialed, not where it was called: a stranger cannot
-			// end it.
+			// Only an answer to this node's own dial counts, so that a stranger who calls it cannot stop it.
 			p.unfit(a.Message)
 		}
 		return nil, a, fmt.Errorf("raftstore: handshake with %s: %w", address, err)
@@ -268,8 +266,7 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 		Kind: kind, ClusterID: clusterID, From: rec.NodeID, FromName: p.self.name, To: id, List: p.self.list,
 		Versions: p.self.spokenVersions(), Address: p.addr.String(),
 	}
-	// In TLS 1.3 the other end may refuse this one's certificate while the greeting
-	// is sent; then reading tells it.
+	// In TLS 1.3 the other end may refuse our certificate while the greeting is being sent. The following read then reports that.
 	sent := writeGreeting(conn, g)
 	a, err := readAnswer(conn)
 	if tlsfiles.IsAlert(err) {
@@ -279,7 +276,7 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 	}
 	if err == nil {
 		if err := p.self.proves(certificateOf(conn), a.NodeID, a.Name); err != nil {
-			return answer{}, err // whatever it answers counts for nothing
+			return answer{}, err // its answer cannot be trusted
 		}
 		err = a.err()
 	}
@@ -336,9 +333,9 @@ func (p *peerPort) close() {
 	p.rpc.drain()
 }
 
-// peerConn is a connection that close knows of.
+// peerConn is a connection that the port tracks, so that close can end it.
 type peerConn struct {
-	// Conn is raw, or TLS on it. It changes before anybody else has it.
+	// Conn is the raw connection, or TLS on top of it. It is set before the connection is shared.
 	net.Conn
 	raw  net.Conn
 	port *peerPort
@@ -358,8 +355,8 @@ func (p *peerPort) track(conn net.Conn) *peerConn {
 	return c
 }
 
-// Close implements net.Conn. It says no goodbye in TLS, which could wait for a
-// node that has stopped reading; what is carried has ends of its own.
+// Close implements net.Conn. It skips TLS's close_notify, which could block on a node that has stopped reading. The protocols on
+// top mark their own ends.
 func (c *peerConn) Close() error {
 	c.port.mu.Lock()
 	delete(c.port.conns, c)

@@ -14,20 +14,17 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// nodeDomain ends the DNS name by which a certificate says whose it is: that of
-// the node n1 has n1.node.holdfast among its subject alternative names. Hosts and
-// clients have no reason to have such a name, so a certificate that an authority
-// gave to a client is no node's.
+// nodeDomain is the suffix of the DNS name that identifies a node in its certificate: node n1 has n1.node.holdfast among its
+// subject alternative names. Machines and clients have no reason to have such a name, so a client's certificate cannot pass for a
+// node's.
 const nodeDomain = ".node.holdfast"
 
-// peerTLS secures the peer port, in both directions with certificates. nil: there
-// is no TLS.
+// peerTLS secures the peer port with mutual TLS. A nil peerTLS means no TLS.
 type peerTLS struct {
 	files *tlsfiles.Source
 }
 
-// openPeerTLS reads the files and sees to it that others will accept this node's
-// certificate.
+// openPeerTLS reads the files, and checks that other nodes will accept this node's certificate.
 func openPeerTLS(files tlsfiles.Files, name string, log *slog.Logger) (*peerTLS, error) {
 	set := files.Cert.Name + files.Key.Name + files.CA.Name
 	if set == "" {
@@ -58,7 +55,7 @@ func checkOwn(files tlsfiles.Files, m *tlsfiles.Material, name string) error {
 	return nil
 }
 
-// accept does the handshake of a connection that came.
+// accept does the TLS handshake of an incoming connection.
 func (t *peerTLS) accept(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	cfg := t.files.Server()
 	cfg.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -73,14 +70,13 @@ func (t *peerTLS) accept(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	return conn, nil
 }
 
-// dial does the handshake of a connection that was opened. Which node answers is
-// in the frame that follows, so the certificate is not compared with the address:
-// it must be of the authority and a node's, and then that of the node which the
-// frame names.
+// dial does the TLS handshake of an outgoing connection. The certificate is not compared with the address, because only the
+// following frame says which node answers. It must be a node certificate from the CA, and must then match the node that the frame
+// names.
 func (t *peerTLS) dial(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	cfg := t.files.Client("")
 	roots := cfg.RootCAs
-	cfg.InsecureSkipVerify = true // of the address alone: the next line does the rest
+	cfg.InsecureSkipVerify = true // skips only the host name check; the next line verifies the rest
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
 		chain := x509.NewCertPool()
 		for _, c := range s.PeerCertificates[1:] {
@@ -99,7 +95,7 @@ func (t *peerTLS) dial(ctx context.Context, raw net.Conn) (*tls.Conn, error) {
 	return conn, nil
 }
 
-// mustBeNode refuses certificates that are no node's before anything is said.
+// mustBeNode refuses certificates that do not belong to a node, before any frame is exchanged.
 func mustBeNode(s tls.ConnectionState) error {
 	c := s.PeerCertificates[0]
 	if slices.ContainsFunc(c.DNSNames, func(n string) bool { return strings.HasSuffix(strings.ToLower(n), nodeDomain) }) {
@@ -108,7 +104,7 @@ func mustBeNode(s tls.ConnectionState) error {
 	return fmt.Errorf("%w: it has the DNS names [%s], but a node's certificate must have NAME%s", ErrWrongCertificate, strings.Join(c.DNSNames, ", "), nodeDomain)
 }
 
-// certificateOf returns what the other end has shown, nil without TLS.
+// certificateOf returns the certificate that the other end presented, or nil without TLS.
 func certificateOf(conn net.Conn) *x509.Certificate {
 	p, ok := conn.(*peerConn)
 	if !ok {
@@ -121,8 +117,8 @@ func certificateOf(conn net.Conn) *x509.Certificate {
 	return t.ConnectionState().PeerCertificates[0]
 }
 
-// proves compares what a node says of itself with its certificate, and with the
-// name that its id is known by: else one node could speak as another one.
+// proves checks a node's claimed name against its certificate, and against the name already known for its id. Otherwise one node
+// could impersonate another.
 func (i *identity) proves(c *x509.Certificate, id, name string) error {
 	if c == nil {
 		return nil
@@ -142,8 +138,7 @@ func (i *identity) nameOf(id string) string {
 	return i.names[id]
 }
 
-// plaintext reports whether a handshake failed because a dialer that is one of ours
-// does not speak TLS.
+// plaintext reports whether a handshake failed because a Holdfast node dialed without TLS.
 func plaintext(err error) bool {
 	var header tls.RecordHeaderError
 	return errors.As(err, &header) && string(header.RecordHeader[:len(frameMagic)]) == frameMagic

@@ -8,27 +8,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pipeline keeps a replicator of the Raft library from waiting for itself
-// (hashicorp/raft issue 612, open).
+// pipeline keeps a replicator of the Raft library from deadlocking (hashicorp/raft issue 612, open).
 //
-// The library reads the answers of a pipeline in one goroutine, which ends at
-// the first answer that is no success, and sends in another one, which learns of
-// that end only between two sends. A send that begins in this moment hands its
-// request to a decoder that waits to hand on an answer that nobody reads: both
-// wait for ever. That follower gets heartbeats and never another entry until the
-// leader is started anew, and a node that led cannot be stopped.
+// The library reads the answers of a pipeline in one goroutine, which exits at the first unsuccessful answer. It sends in another
+// goroutine, which notices that exit only between two sends. A send that starts at that moment passes its request to a decoder that
+// is blocked on an answer that nobody reads, and both wait forever. The follower then gets heartbeats but no more entries until the
+// leader restarts, and the leader cannot be stopped.
 //
 // So answers are taken from the decoder at once and kept until they are read. A
 // send then waits for one answer from the network, which has a timeout.
 //
-// It also leaves out what a follower was just told. The library sends an append each
-// CommitTimeout, entries or none, so that followers learn soon how far the log is committed.
-// That is a hundred messages a second and follower of an idle cluster, and most of what it costs.
+// pipeline also drops redundant appends. The library sends an append every CommitTimeout, even without entries, so that followers
+// learn the commit index soon. In an idle cluster that is a hundred messages per second and follower, which is most of its cost.
 // Once the follower has confirmed the whole log and knows that it is committed, the replicator sleeps; see lull.
 type pipeline struct {
 	raft.AppendPipeline
-	// commit and previous are those of the last append, which was sent at sent. The library
-	// sends from one goroutine.
+	// commit and previous are the indexes in the last append, and sent is when it was sent. The library sends from one goroutine.
 	commit, previous uint64
 	sent             time.Time
 	repeat           time.Duration
@@ -47,8 +42,7 @@ func newPipeline(inner raft.AppendPipeline, repeat time.Duration, lull *lull) *p
 	return p
 }
 
-// forward moves answers in their order. What is kept is bounded by the sends
-// after the reader's end, of which there are few.
+// forward passes answers on in order. Its buffer stays small, because few sends follow the reader's exit.
 func (p *pipeline) forward() {
 	var kept []raft.AppendFuture
 	for {
@@ -69,14 +63,12 @@ func (p *pipeline) forward() {
 	}
 }
 
-// repeatAppends is how often a follower is told again what it knows, so that a connection
-// that is dead is found before there are entries for it. In a lull heartbeats find a follower
-// that is gone, and repeatInLull is enough.
+// repeatAppends is how often a redundant append is sent anyway, so that a dead connection is found before there are entries for it.
+// In a lull, heartbeats detect a lost follower, and repeatInLull is enough.
 const repeatAppends, repeatInLull = 100 * time.Millisecond, time.Second
 
-// AppendEntries implements raft.AppendPipeline. For an append that it leaves out there is no
-// future and no answer: the library looks at answers alone, and takes none for contact with the
-// follower, which is what heartbeats are for.
+// AppendEntries implements raft.AppendPipeline. A dropped append has no future and no answer. That is safe because the library only
+// looks at answers, and relies on heartbeats, not on appends, for contact with the follower.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	boundEntries(args)
 	boundCommit(args)

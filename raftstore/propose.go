@@ -18,16 +18,15 @@ type Future interface {
 	//
 	// # Errors
 	//
-	// Ask [Outcome] for the class. ErrNotLeader, ErrOverloaded,
-	// ErrCommandTooLarge and ErrInvalidCommand are not applied;
-	// ErrLeadershipLost, ErrTimeout (ctx ended: the proposal goes on),
-	// ErrAborted and ErrHalted are unknown; ErrShutdown is either.
+	// Ask [Outcome] for the class. ErrNotLeader, ErrOverloaded, ErrCommandTooLarge and ErrInvalidCommand are not applied;
+	// ErrLeadershipLost, ErrTimeout (ctx ended: the proposal continues), ErrAborted and ErrHalted are unknown; ErrShutdown is
+	// either.
 	Wait(ctx context.Context) (result any, index uint64, err error)
 	// Done is closed when the outcome is known.
 	Done() <-chan struct{}
 }
 
-// proposal is one command on its way. It implements Future.
+// proposal is one command in flight. It implements Future.
 type proposal struct {
 	ctx  context.Context // bounds the time in the queue only
 	data []byte
@@ -43,7 +42,7 @@ func newProposal(ctx context.Context, data []byte) *proposal {
 	return &proposal{ctx: ctx, data: data, done: make(chan struct{})}
 }
 
-// failedProposal is one that never entered the queue.
+// failedProposal returns a proposal that failed before it entered the queue.
 func failedProposal(err error) *proposal {
 	p := &proposal{done: make(chan struct{})}
 	p.settle(nil, 0, err)
@@ -144,7 +143,7 @@ func (q *proposer) enqueue(p *proposal) error {
 	return nil
 }
 
-// finish settles p and gives its place free.
+// finish settles p and frees its place in the queue.
 func (q *proposer) finish(p *proposal, result any, index uint64, err error) {
 	p.settle(result, index, err)
 	q.mu.Lock()
@@ -158,7 +157,7 @@ func (q *proposer) finish(p *proposal, result any, index uint64, err error) {
 	q.noteDrained()
 }
 
-// noteDrained must be called with mu held.
+// noteDrained closes drained once the proposer is closed and has no open proposals. The caller holds mu.
 func (q *proposer) noteDrained() {
 	if !q.closed || len(q.open) > 0 {
 		return
@@ -228,8 +227,7 @@ func (q *proposer) drain(ctx context.Context) {
 	}
 }
 
-// abandon settles what is still open. It is called after Raft has stopped, when
-// no outcome can come any more.
+// abandon settles the proposals that are still open. It is called after Raft has stopped, when no more outcomes can arrive.
 func (q *proposer) abandon() {
 	close(q.stop)
 	q.mu.Lock()
@@ -263,14 +261,14 @@ func applyError(err error) error {
 	case errors.Is(err, raft.ErrLeadershipLost):
 		return ErrLeadershipLost
 	case errors.Is(err, raft.ErrRaftShutdown):
-		// Raft says the same before and after the entry was written.
+		// Raft returns this error whether or not the entry was written.
 		return withClass(Unknown, ErrShutdown)
 	default:
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 }
 
-// Propose puts a command in line for the log and returns at once.
+// Propose queues a command for the log, and returns immediately.
 //
 // payload must not be changed until Propose returns; it is copied. ctx bounds
 // the time in the queue before Raft takes the command, not what follows.

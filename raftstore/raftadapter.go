@@ -17,9 +17,8 @@ import (
 // applied in between (hashicorp/raft issue 697).
 const maxRepeatedInstalls = 3
 
-// shell is what Raft sees of the state machine. It checks envelopes and
-// snapshots, keeps the applied index, and stops the node when going on would
-// make this copy differ from the others. Raft calls it from one goroutine.
+// shell is the state machine as Raft sees it. It checks envelopes and snapshots, tracks the applied index, and stops the node if
+// continuing would make this replica diverge. Raft calls it from one goroutine.
 type shell struct {
 	sm        StateMachine
 	clusterID func() string
@@ -28,9 +27,8 @@ type shell struct {
 	applied   appliedIndex
 	metrics   *metrics
 	halted    atomic.Bool
-	// saveVersion puts the cluster version on disk; version is what it was called
-	// with last. unsupported is why a snapshot of another version was refused;
-	// refused is why the newest one was, whatever the reason.
+	// saveVersion stores the cluster version on disk, and version is the value that it stored last. unsupported is why a snapshot
+	// of another version was refused. refused is why the newest snapshot was refused, for any reason.
 	saveVersion func(v uint32) error
 	version     uint32
 	unsupported error
@@ -88,8 +86,7 @@ func (s *shell) ApplyBatch(logs []*raft.Log) []any {
 	return results
 }
 
-// noteVersion puts a cluster version that was just applied on disk, before the
-// applied index and any result tell of it.
+// noteVersion stores a newly applied cluster version on disk, before the applied index or any result reveals it.
 func (s *shell) noteVersion() error {
 	m, ok := s.sm.(Versioned)
 	if !ok || s.halted.Load() {
@@ -215,7 +212,7 @@ func (s *shell) countInstall(index uint64) {
 	}
 }
 
-// shellSnapshot is a view on its way into a file.
+// shellSnapshot is a view that is being written to a file.
 type shellSnapshot struct {
 	view    View
 	header  snapshotHeader

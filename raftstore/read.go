@@ -9,13 +9,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pollApplied is how often a wait looks for what it is not told: entries of
-// Raft's own at the end of the log, which the state machine never sees.
+// pollApplied is how often a wait polls for Raft's internal entries at the end of the log, which the state machine never sees and
+// so cannot signal.
 const pollApplied = 5 * time.Millisecond
 
-// AppliedIndex returns the index of the last entry that has really been applied
-// to the state machine, or that of the snapshot it was restored from. Entries
-// that belong to Raft and change nothing are not counted at the end.
+// AppliedIndex returns the index of the last entry that has actually been applied to the state machine, or the index of the
+// snapshot that it was restored from. Trailing internal entries of Raft, which change nothing, are not counted.
 func (n *Node) AppliedIndex() uint64 {
 	index, _ := n.shell.applied.get()
 	return index
@@ -89,8 +88,8 @@ func (n *Node) catchUpOnce(ctx context.Context) error {
 	return n.WaitApplied(ctx, h.Applied)
 }
 
-// onlyInternalAfter reports whether the entries behind applied up to index are
-// committed and none is still to come to the state machine.
+// onlyInternalAfter reports whether the entries after applied, up to index, are all committed and none of them is meant for the
+// state machine.
 func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 	if n.raft.AppliedIndex() < index {
 		return false
@@ -101,8 +100,8 @@ func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 		err := n.log.GetLog(i, &l)
 		switch {
 		case err != nil && i <= n.snapshotIndex():
-			// Cut from the log, because the snapshot that the state is from
-			// covers it: its own index counts entries of Raft at the end.
+			// The entry was truncated because the restored snapshot covers it. A snapshot's index includes trailing internal
+			// entries.
 		case err != nil, l.Type == raft.LogCommand, l.Type == raft.LogConfiguration:
 			return false
 		}

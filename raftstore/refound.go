@@ -15,16 +15,14 @@ import (
 // there until Raft has a snapshot of its own.
 const seedFile = "seed.snap"
 
-// refoundStep is added to the index of a snapshot from which a cluster is made
-// anew. The lost cluster went on after the snapshot and gave out tokens, which
-// are indexes of its log; none of them may be given out again (invariant 1). At
-// 10,000 entries a second it lasts three years.
+// refoundStep is added to the index of a snapshot from which a new cluster is created. The lost cluster kept running after the
+// snapshot and issued tokens, which are log indexes; none of them may be issued again (invariant 1). The step covers three years at
+// 10,000 entries per second.
 const refoundStep = 1 << 40
 
-// seedRecord says what seedFile is. All first members of a cluster must have the
-// same one.
+// seedRecord describes seedFile. All initial members of a cluster must have the same seed.
 type seedRecord struct {
-	// ClusterID, SnapshotIndex and Sum are of the snapshot that it was made from.
+	// ClusterID, SnapshotIndex and Sum identify the snapshot that the seed was made from.
 	ClusterID     string `json:"cluster_id"`
 	SnapshotIndex uint64 `json:"snapshot_index"`
 	Sum           uint32 `json:"sum"`
@@ -33,8 +31,8 @@ type seedRecord struct {
 	Term  uint64 `json:"term"`
 }
 
-// mark adds the seed to a list of first members, which all of them compare: so a
-// node with another snapshot, or none, is found out before there is a cluster.
+// mark adds the seed to the list of initial members, which all of them compare. A node with another snapshot, or with none, is thus
+// detected before the cluster forms.
 func (s *seedRecord) mark(list string) string {
 	if s == nil {
 		return list
@@ -42,10 +40,9 @@ func (s *seedRecord) mark(list string) string {
 	return fmt.Sprintf("%s restored from index %d of cluster %s, sum %08x", list, s.SnapshotIndex, s.ClusterID, s.Sum)
 }
 
-// Refound makes a new data directory for a member of a new cluster that begins
-// with the state of a snapshot. The first start of the node, alone or with the
-// list of first members as always, makes the cluster; each of its first members
-// needs a directory made from the same snapshot.
+// Refound creates a data directory for a member of a new cluster that starts with the state of a snapshot. The node's first start
+// forms the cluster as usual, alone or with the list of initial members. Each initial member needs a directory made from the same
+// snapshot.
 //
 // # Errors
 //
@@ -70,7 +67,7 @@ func Refound(in io.Reader, dataDir string) (info SnapshotInfo, err error) {
 	if err := f.writeSeed(dir, seed); err != nil {
 		return info, fmt.Errorf("raftstore: write the state of the new cluster: %w", err)
 	}
-	// Last: without it nothing here is taken for a member.
+	// Write the identity last; without it, the directory is not taken for a member's.
 	rec, err := dir.newIdentity()
 	if err != nil {
 		return info, err
@@ -95,7 +92,7 @@ func mustBeEmpty(path string) error {
 	return nil
 }
 
-// writeSeed makes the state that of a new cluster and writes it.
+// writeSeed converts the state into that of a new cluster, and writes it.
 func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord) error {
 	f.mu.Lock()
 	f.machine.Refound(seed.Index)
@@ -119,9 +116,8 @@ func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord) error {
 	})
 }
 
-// plant makes the seed the first snapshot of a cluster, with the first members as
-// its configuration. All of them do the same, so they begin as if each had been
-// sent that snapshot. A crash in between is healed by doing it again.
+// plant makes the seed the first snapshot of a cluster, with the initial members as its configuration. All members do the same, so
+// they start as if each had received that snapshot. After a crash in between, it simply runs again.
 func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.SnapshotStore) error {
 	list, err := snaps.List()
 	if err != nil {
@@ -183,8 +179,8 @@ func (n *Node) copySeed(out io.Writer, r *snapshotReader, seed *seedRecord) erro
 	return w.finish()
 }
 
-// badSeed returns a seedFile that cannot be read, with the remedy: nothing is lost with
-// it, since it was made from a file that is still there.
+// badSeed returns the error for an unreadable seedFile, with the remedy. Nothing is lost, because the seed was made from a file
+// that still exists.
 func badSeed(path string, found error) error {
 	return fmt.Errorf("%w: %w: empty the directory and make it again with `holdfast snapshot restore`", ErrDataDirCorrupt, &snapshotFault{path, found})
 }

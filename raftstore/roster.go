@@ -51,7 +51,7 @@ func (n *Node) MarkRemoved() error {
 	return n.self.update(func(r *identityRecord) { r.Removed = true })
 }
 
-// Peer is what a node tells about itself at its peer port.
+// Peer is a node's description of itself, as given at its peer port.
 type Peer struct {
 	ID, Name string
 	// ClusterID is empty for a node that waits to be added.
@@ -62,8 +62,8 @@ type Peer struct {
 //
 // # Errors
 //
-// ErrPeerUnreachable: nobody answers, or something that is no peer port.
-// ErrRemoved: a node that was removed from its cluster answers.
+// ErrPeerUnreachable if nothing answers, or something other than a peer port. ErrRemoved if a node answers that was removed from
+// its cluster.
 func (n *Node) LookUp(ctx context.Context, address string) (Peer, error) {
 	h, err := n.port.askHello(ctx, "", address)
 	if err != nil {
@@ -83,7 +83,7 @@ func asUnreachable(err error) error {
 	return fmt.Errorf("%w: %w", ErrPeerUnreachable, err)
 }
 
-// helloLimit bounds the question whether a member is there.
+// helloLimit is the timeout for checking whether a member is up.
 const helloLimit = time.Second
 
 // Responding asks every member at its peer port and returns the ids of those
@@ -138,11 +138,11 @@ func (n *Node) QuorumWithout(ctx context.Context, id string) (left Quorum, answe
 	return quorumOf(others, up), up[id]
 }
 
-// FindMember finds a member by its id, or by its name as names has it.
+// FindMember finds a member by its id, or by the name that the function names returns for it.
 //
 // # Errors
 //
-// ErrUnknownMember, also where several have the name.
+// ErrUnknownMember, even if the reason is that several members have the name.
 func (n *Node) FindMember(nameOrID string, names func(id string) string) (Member, error) {
 	var found, all []string
 	var member Member

@@ -30,7 +30,7 @@ const (
 	chunkSize       = 64 << 10
 )
 
-// snapshotHeader says what a snapshot is of.
+// snapshotHeader identifies a snapshot.
 type snapshotHeader struct {
 	ClusterID string
 	Index     uint64

@@ -28,7 +28,7 @@ type snapshotFault struct {
 	err  error
 }
 
-// Error implements error. The sentinel is left out: who shows it says what it is.
+// Error implements error. It leaves out the sentinel, which the caller adds.
 func (f *snapshotFault) Error() string {
 	return f.path + ": " + strings.TrimPrefix(f.err.Error(), ErrBadSnapshot.Error()+": ")
 }
@@ -36,9 +36,9 @@ func (f *snapshotFault) Error() string {
 // Unwrap gives the cause to errors.Is.
 func (f *snapshotFault) Unwrap() error { return f.err }
 
-// explainStart adds to an error of the library, which only says that it could not
-// load its snapshots, which file is bad and where. It reads them all once more, for
-// a node that does not start anyway. refused is why the state machine refused one.
+// explainStart adds the damaged file and position to the library's error, which only says that its snapshots could not be loaded.
+// It rereads them all, which is acceptable for a node that fails to start anyway. refused is why the state machine refused a
+// snapshot.
 func explainStart(dataDir, clusterID string, refused, err error) error {
 	fault := findFault(filepath.Join(dataDir, snapshotsDir), clusterID)
 	switch {
@@ -54,9 +54,9 @@ func explainStart(dataDir, clusterID string, refused, err error) error {
 func findFault(dir, clusterID string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil // the library has said so, if it needed one
+		return nil // the library has already reported this if it needed a snapshot
 	}
-	// Their names begin with term and index, of the library's own making.
+	// The library names snapshots by term and index, so this puts the newest first.
 	slices.Reverse(entries)
 	for _, e := range entries {
 		if !e.IsDir() || strings.HasSuffix(e.Name(), tmpSuffix) {
@@ -117,7 +117,7 @@ func checkSnapshotFile(path string, crc []byte, clusterID string) error {
 	return nil
 }
 
-// wrongSnapshot returns a whole snapshot that another cluster made.
+// wrongSnapshot returns the error for an intact snapshot from another cluster.
 func wrongSnapshot(of, own string) error {
 	return fmt.Errorf("%w: the snapshot belongs to cluster %q, but this node belongs to %q", ErrWrongCluster, of, own)
 }

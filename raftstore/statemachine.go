@@ -30,9 +30,8 @@ type StateMachine interface {
 	//
 	// # Errors
 	//
-	// A command that cannot be carried out is a result, never a panic. An error
-	// return halts the node: it is for an unknown command type or a broken
-	// invariant, where going on would make this copy differ from the others.
+	// A command that cannot be carried out is a result, never a panic. An error return halts the node: it is for an unknown command
+	// type or a broken invariant, where continuing would make this copy differ from the others.
 	ApplyBatch(entries []Entry) ([]any, error)
 
 	// Snapshot captures an immutable view of the state.
@@ -63,8 +62,8 @@ type StateMachine interface {
 	Restore(r io.Reader) error
 }
 
-// Versioned is a state machine whose state says which cluster version was
-// committed. The node keeps the highest on disk and tells it to its peers.
+// Versioned is a state machine that knows the committed cluster version. The node stores the highest version on disk, and reports
+// it to its peers.
 type Versioned interface {
 	// ClusterVersion is the version as of the entries applied so far. It never
 	// falls.

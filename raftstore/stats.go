@@ -51,8 +51,7 @@ func (n *Node) Stats() Stats {
 	return s
 }
 
-// snapshotIndex returns the index of the newest snapshot, which Raft tells only as
-// text.
+// snapshotIndex returns the index of the newest snapshot, which Raft exposes only as text.
 func (n *Node) snapshotIndex() uint64 {
 	index, _ := strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)
 	return index

@@ -43,8 +43,7 @@ func (s *Store) Submit(ctx context.Context, command []byte) Pending {
 	return Pending{s.Node.Propose(ctx, CommandType, command)}
 }
 
-// Wait returns the result of the command and its index. [Outcome] tells the
-// class of an error.
+// Wait returns the result of the command and its index. [Outcome] gives the class of an error.
 func (p Pending) Wait(ctx context.Context) (*internalv1.CommandResult, uint64, error) {
 	v, index, err := p.future.Wait(ctx)
 	if err != nil {
@@ -96,8 +95,8 @@ func (s *Store) StateHash(ctx context.Context, index uint64) (string, error) {
 	return s.fsm.stateHash(ctx, index)
 }
 
-// RestoredIndex returns the last command of the snapshot that this node last
-// loaded; 0: it has replayed the whole log.
+// RestoredIndex returns the index of the last command in the snapshot that this node last loaded, or 0 if it has replayed the whole
+// log.
 func (s *Store) RestoredIndex() uint64 {
 	s.fsm.mu.RLock()
 	defer s.fsm.mu.RUnlock()

@@ -37,7 +37,7 @@ type dialOnly struct {
 	done chan struct{}
 }
 
-// Accept implements net.Listener: nothing comes.
+// Accept implements net.Listener. It never returns a connection.
 func (s dialOnly) Accept() (net.Conn, error) {
 	<-s.done
 	return nil, net.ErrClosed
@@ -61,16 +61,16 @@ func (s dialOnly) Close() error {
 //
 // It notes when answered heartbeats were sent, for linearizable reads.
 //
-// It keeps pipelines from waiting for themselves; see pipeline.
+// It keeps pipelines from deadlocking; see pipeline.
 //
-// It lets no message commit more than it shows to match; see boundCommit.
+// It keeps a message from committing entries beyond those that it proves to match; see boundCommit.
 //
 // It lets no message get so large that heartbeats wait for it; see boundEntries.
 //
 // It sends agents few heartbeats, and voters fewer while the cluster is at rest; see skipBeat and holdBeat.
 //
-// It has a transport of its own for each member that it sends to, because the library
-// never lets go of a connection to one that is gone, nor of its buffers.
+// It uses a separate transport for each member, because the library never releases the connections and buffers of a member that is
+// gone.
 type transport struct {
 	net  *raft.NetworkTransport // what comes
 	open func(raft.StreamLayer) *raft.NetworkTransport
@@ -131,7 +131,7 @@ func (t *transport) to(id raft.ServerID) *raft.NetworkTransport {
 	return out
 }
 
-// forget closes what there is for nodes that are not listed.
+// forget closes the transports of nodes that are not listed.
 func (t *transport) forget(listed map[string]bool) {
 	t.acks.forget(listed)
 	t.mu.Lock()
@@ -145,7 +145,7 @@ func (t *transport) forget(listed map[string]bool) {
 	}
 }
 
-// each calls f with the id of every node that there is something for.
+// each calls f with the id of every node for which the transport holds resources.
 func (t *transport) each(f func(id string)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,9 +159,8 @@ func closeTransport(out *raft.NetworkTransport) {
 	out.CloseStreams()
 }
 
-// skipBeat reports whether a message is a heartbeat to an agent that was sent one lately. The library
-// sends all followers a heartbeat ten times in a heartbeat timeout, and one more for each linearizable read.
-// Nobody counts on an answer of an agent.
+// skipBeat reports whether a message is a heartbeat to an agent that was sent one lately. The library sends all followers a
+// heartbeat ten times in a heartbeat timeout, and one more for each linearizable read. Nothing depends on an agent's answer.
 func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	if !isHeartbeat(args) || !t.port.book.isAgent(string(id)) {
 		return false
@@ -253,7 +252,7 @@ func boundEntries(args *raft.AppendEntriesRequest) {
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if t.skipBeat(id, args) {
-		// The library uses both messages again, and decodes the next answer into what this one refers to.
+		// The library reuses both messages, and decodes the next answer into the memory that this one refers to.
 		*resp = raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: args.ProtocolVersion}, Term: args.Term, Success: true}
 		return nil
 	}

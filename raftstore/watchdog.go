@@ -8,9 +8,8 @@ import (
 // watchdogTicks is how many ticks make up the deadline.
 const watchdogTicks = 10
 
-// watchdog reports operations that do not come back. It counts its own ticks
-// instead of reading a clock, so that a process that was stopped and goes on
-// (SIGSTOP, a suspended machine) is not taken for one with a hung disk.
+// watchdog reports operations that do not return. It counts its own ticks instead of reading a clock, so that a process that was
+// paused (SIGSTOP, a suspended machine) is not mistaken for one with a hung disk.
 type watchdog struct {
 	onExpire func(op string)
 	stop     chan struct{}

@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// joinEvery is how often an agent looks whether it is a member, and asks to be one.
+	// joinEvery is how often an agent checks whether it is a member, and asks to join if not.
 	joinEvery = 200 * time.Millisecond
-	// joinPause lies between two rounds over all addresses.
+	// joinPause is the pause between two rounds over all addresses.
 	joinPause = time.Second
-	// firstJoinTold and joinTold are when, and then how often, an agent says that nobody takes it.
+	// firstJoinTold is when an agent first logs that no node accepts it, and joinTold is how often it repeats that.
 	firstJoinTold, joinTold = 2 * time.Second, 10 * time.Second
 )
 
-// keepJoined asks the members of the cluster to take this agent, when it starts and whenever it is out: it may have been
-// silent for so long that it was removed.
+// keepJoined asks the cluster to add this agent when it starts, and again whenever it has been removed, for example after a long
+// silence.
 func (s *Server) keepJoined(ctx context.Context) {
 	tick := time.NewTicker(joinEvery)
 	defer tick.Stop()
@@ -50,13 +50,13 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// isOut reports whether this agent is no member, or may be none any more.
+// isOut reports whether this agent is not a member, or may have been removed.
 func (s *Server) isOut() bool {
 	since := s.leaderless.Load()
 	return s.node.Membership() != raftstore.IsMember || since != nil && time.Since(*since) > leaderlessDoubt
 }
 
-// join asks one after the other, and tells whom in vain.
+// join asks the known nodes in turn, and describes the failures if none accepts.
 func (s *Server) join(ctx context.Context) string {
 	addresses := slices.Clone(s.cfg.JoinAddresses)
 	for _, m := range s.node.Members() {

@@ -31,7 +31,7 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 	return table.Sources[spec.Connector].Open(ctx, spec, table.Env)
 }
 
-// ClaimSinks draws the sinks of a program's function to this node, until ctx ends or the node stops.
+// ClaimSinks moves the sinks of a program's function to this node, until ctx ends or the node stops.
 func (s *Server) ClaimSinks(ctx context.Context, jobName, operatorUID string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -1,6 +1,6 @@
-// Package stateserver is one node of a cluster, made of the rooms below it: it serves operators, people and other
-// nodes, and does the leader's duties while its node leads.
+// Package stateserver assembles one node of a cluster from the packages below it. The node serves workers, users and other nodes,
+// and performs the leader's duties while it leads.
 //
-// A host acts on the state of its own node: an assignment, a barrier, an outcome are read there, never sent by the
-// leader. What it wants recorded it proposes until it is answered. See DESIGN.md.
+// A host acts on the replicated state of its own node. It reads assignments, barriers and outcomes there; the leader never sends
+// them. To record something, it proposes a command until it gets an answer. See DESIGN.md.
 package stateserver

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// sweepEvery is how often records are dropped that wait for attempts which never come.
+// sweepEvery is how often the node drops records that wait for attempts which will never start.
 const sweepEvery = time.Second
 
-// sweepExchange drops records whose attempts are over.
+// sweepExchange drops the records of attempts that have ended.
 func (s *Server) sweepExchange(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
@@ -26,8 +26,8 @@ func (s *Server) sweepExchange(ctx context.Context) {
 	}
 }
 
-// epochOf returns the epoch of the newest entry for a subtask that this node has applied. For one that is not to run it is how far the node
-// has applied the log: an entry that is still to come is a later one.
+// epochOf returns the epoch of the newest entry for a subtask that this node has applied. For a subtask that will not run, it
+// returns the node's applied index, since any future entry has a higher one.
 func (s *Server) epochOf(subtask uint64) (epoch uint64) {
 	epoch = s.node.AppliedIndex()
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {

@@ -22,7 +22,7 @@ var (
 	fillDesc = prometheus.NewDesc("holdfast_stateserver_subtask_queue_fill_ratio", "How full the queue of a subtask is with records from other subtasks, from 0 to 1. At 1 those that send to it wait.", subtaskLabels, nil)
 )
 
-// flowCollector reads off what goes through the subtasks on a node. Counters begin anew with each attempt.
+// flowCollector reads the throughput of the subtasks on a node. Its counters restart with each attempt.
 type flowCollector struct{ s *Server }
 
 // Describe implements prometheus.Collector.

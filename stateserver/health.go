@@ -14,11 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// progress is what the leader told of its log, at the last two reports of this
-// host's streams.
+// progress holds the leader's applied index from its answers to this host's last two reports.
 type progress struct {
 	mu sync.Mutex
-	// leader told them; another one begins from scratch.
+	// leader is the node that sent the indexes. They are reset when the leader changes.
 	leader string
 	// reports counts them.
 	reports int
@@ -26,7 +25,7 @@ type progress struct {
 	before, last uint64
 }
 
-// told takes what a leader has applied.
+// told records a leader's applied index.
 func (p *progress) told(leader string, applied uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -37,9 +36,8 @@ func (p *progress) told(leader string, applied uint64) {
 	p.before, p.last = p.last, applied
 }
 
-// goal returns an index that a node which keeps up has applied by now: what the
-// leader had applied one report ago, so that a follower that is some
-// milliseconds late does not go in and out.
+// goal returns the index that a node must have applied to count as caught up. That is the leader's index one report ago, so that a
+// follower which lags by milliseconds does not flap.
 func (p *progress) goal(leader string) (index uint64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,8 +47,7 @@ func (p *progress) goal(leader string) (index uint64, ok bool) {
 	return p.before, true
 }
 
-// silence returns how long this node has heard nothing of a leader; false if it
-// knows one.
+// silence returns how long this node has been without a leader, or false if it knows one.
 func (s *Server) silence() (time.Duration, bool) {
 	since := s.leaderless.Load()
 	if since == nil {
@@ -115,9 +112,8 @@ func (s *Server) Ready() error {
 	return nil
 }
 
-// cutOff reports whether this node has heard of no leader for half the session
-// timeout. It can do nothing for its operators then; on another node they resume
-// before the leader, if there is one, gives their subtasks away.
+// cutOff reports whether this node has had no leader for half the session timeout. It can then do nothing for its workers, which
+// should resume on another node before a leader reassigns their subtasks.
 func (s *Server) cutOff() bool {
 	since := s.leaderless.Load()
 	return since != nil && time.Since(*since) > s.cfg.SessionTimeout/2
@@ -152,8 +148,8 @@ func (s *Server) watchHealth(ctx context.Context) {
 	}
 }
 
-// catchUpWait is how long a stream waits for a node that has just started. Where all
-// nodes start it is most of what is needed; where others serve it is lost time.
+// catchUpWait is how long a stream waits for a newly started node to catch up. That is usually enough if all nodes are starting; if
+// other nodes are serving, a longer wait would be wasted.
 const catchUpWait = 200 * time.Millisecond
 
 // catchUp waits until this node has caught up.
@@ -163,8 +159,8 @@ func (s *Server) catchUp(ctx context.Context) {
 	}
 }
 
-// awaitCaughtUp waits a little for this node to have caught up, and tells if it has not. Until
-// then it can neither resume an attempt nor show one, and another node can.
+// awaitCaughtUp waits briefly for this node to catch up, and returns an error if it has not. Until then the node can neither resume
+// nor assign an attempt, whereas another node can.
 func (s *Server) awaitCaughtUp(ctx context.Context) *holdfastv1.Error {
 	t := time.NewTimer(catchUpWait)
 	defer t.Stop()

@@ -1,5 +1,5 @@
-// Command holdfast starts clusters and operator processes, administers jobs,
-// reads state and shows the whole in a demo. `holdfast --help` lists it all.
+// Command holdfast starts clusters and workers, administers jobs, reads state, and runs a demo. `holdfast --help` lists all
+// commands.
 package main
 
 import (
@@ -10,8 +10,7 @@ import (
 )
 
 func main() {
-	// A panic of a command's own goroutine is one line; one elsewhere shows no
-	// stacks either.
+	// A panic in a command's own goroutine prints one line. This keeps panics elsewhere from printing stacks too.
 	debug.SetTraceback("none")
 	os.Exit(int(cli.Main(os.Args[1:], os.Stdout, os.Stderr)))
 }

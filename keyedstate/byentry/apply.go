@@ -38,24 +38,24 @@ func (s *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) e
 	}
 }
 
-// translation makes operations on rows of those on divided lists and maps.
+// translation turns operations on divided lists and maps into operations on their rows.
 type translation struct {
 	s    *State
 	out  []keyedstate.Section
 	kept map[place]*kept
-	// stay are those that the batch alone makes too large for one value: they are divided in the end, whatever was before.
+	// stay holds the values that this batch alone makes too large for one value. They end up divided, whatever they were before.
 	stay map[place]bool
 }
 
-// kept is a divided list or map in a batch.
+// kept tracks a divided list or map during a batch.
 type kept struct {
 	head    head
-	gone    bool     // an operation of the batch has ended it
+	gone    bool     // an operation of the batch has deleted or replaced it
 	written [][]byte // rows that the batch has written
 	grown   bool     // the head has changed
 }
 
-// translate returns the sections as they are where nothing of them is divided.
+// translate returns the sections with divided values translated. Sections without any are returned unchanged.
 func (s *State) translate(sections []keyedstate.Section, stay map[place]bool) ([]keyedstate.Section, error) {
 	t := translation{s: s, stay: stay}
 	for i := range sections {
@@ -87,7 +87,7 @@ func (s *State) translate(sections []keyedstate.Section, stay map[place]bool) ([
 func (t *translation) look(sec *keyedstate.Section) (any bool, err error) {
 	state, err := t.s.cfg.StateIndex(sec.StateID)
 	if err != nil || len(t.stay) == 0 && !t.s.mayHave(state) || !t.s.mayDivide(state) || !wellFormed(sec) {
-		return false, nil //nolint:nilerr // the store says what is wrong
+		return false, nil //nolint:nilerr // the store reports the error
 	}
 	var keys [][]byte
 	_ = eachOp(sec, func(_ byte, key, _ []byte) error {
@@ -98,7 +98,7 @@ func (t *translation) look(sec *keyedstate.Section) (any bool, err error) {
 	})
 	vals, err := t.s.heads(state, sec.KeyGroup, keys)
 	if keyedstate.Refusal(err) {
-		return false, nil // the store says it of the section
+		return false, nil // the store reports the error for the whole section
 	}
 	if err != nil {
 		return false, err
@@ -212,7 +212,7 @@ func (t *translation) op(out *keyedstate.Section, p *place, k *kept, op byte, op
 		}
 		return nil
 	}
-	// DELETE and PUT end it: what follows is one value again, unless that would be too large.
+	// DELETE and PUT remove the rows. The result is a single value again, unless that would be too large.
 	if err := t.remove(out, p, k); err != nil {
 		return err
 	}

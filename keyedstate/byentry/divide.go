@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// number returns a number of a row of a list, in the order of bytes.
+// number encodes the number of a list's row so that byte order equals numeric order.
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 // additions are what a batch adds to lists and maps, in the order of the batch.
@@ -41,7 +41,7 @@ func (a *additions) above(limit int) map[place]bool {
 	return out
 }
 
-// grown returns what a batch adds to lists and maps, at most.
+// grown returns an upper bound on what a batch adds to each list and map.
 func (s *State) grown(sections []keyedstate.Section) *additions {
 	var grown additions
 	for i := range sections {
@@ -52,7 +52,7 @@ func (s *State) grown(sections []keyedstate.Section) *additions {
 		}
 		_ = eachOp(sec, func(op byte, key, operand []byte) error {
 			if op != keyedstate.OpDelete && op != keyedstate.OpMapDelete && divisible(key) {
-				// With a TTL each element has a time of 8 bytes, and takes 4 at least.
+				// With a TTL, each element, which takes at least 4 bytes, gains a timestamp of 8 bytes.
 				size := len(operand)
 				if s.cfg.States[state].TTLMs > 0 {
 					size *= 3
@@ -65,7 +65,8 @@ func (s *State) grown(sections []keyedstate.Section) *additions {
 	return &grown
 }
 
-// divideValues divides the values to which a batch appends. A batch that sets one before makes it known as it will be.
+// divideValues divides the plain values to which a batch appends. If the batch first sets such a value, that change is applied
+// beforehand.
 func (s *State) divideValues(sections []keyedstate.Section, nowMs int64) error {
 	for i := range sections {
 		sec := &sections[i]
@@ -80,8 +81,8 @@ func (s *State) divideValues(sections []keyedstate.Section, nowMs int64) error {
 	return nil
 }
 
-// divideValuesOf is divideValues for one section. The operations up to the first APPEND of a key, which have set its value,
-// are applied first and taken out: what comes in pieces is not there as a whole before its last one anyway.
+// divideValuesOf is divideValues for one section. The operations that set a key's value before its first APPEND are applied first,
+// and removed from the section. That is safe because a value that arrives in pieces is incomplete until its last piece anyway.
 func (s *State) divideValuesOf(state int, sec *keyedstate.Section, nowMs int64) error {
 	before := keyedstate.Section{StateID: sec.StateID, KeyGroup: sec.KeyGroup}
 	after := before
@@ -110,7 +111,7 @@ func (s *State) divideValuesOf(state int, sec *keyedstate.Section, nowMs int64) 
 	return err
 }
 
-// divideLonger divides the values that have more than limit bytes with what is added to them.
+// divideLonger divides the values that exceed limit bytes once the additions are counted.
 func (s *State) divideLonger(added *additions, limit int, nowMs int64) (n int, err error) {
 	var out []keyedstate.Section
 	for _, p := range added.places {
@@ -133,7 +134,7 @@ func (s *State) divideLonger(added *additions, limit int, nowMs int64) (n int, e
 	return len(out), s.store.Apply(out, nowMs)
 }
 
-// divided returns what makes rows of a value.
+// divided returns the section that turns a value into rows.
 func (s *State) divided(p *place, value []byte) (out keyedstate.Section, err error) {
 	st := s.config(p)
 	s.found(p.state)
@@ -148,7 +149,7 @@ func (s *State) divided(p *place, value []byte) (out keyedstate.Section, err err
 		return out, nil
 	}
 	addHead(&out, st, p, head{})
-	long := map[string][]byte{} // of keys that may share a row
+	long := map[string][]byte{} // entries with long keys, which may share a row
 	for len(value) > 0 {
 		e, rest, err := statevalue.NextEntry(value, st.TTLMs > 0)
 		if err != nil {
@@ -193,7 +194,7 @@ func dividedList(out *keyedstate.Section, st *keyedstate.StateConfig, p *place, 
 	return nil
 }
 
-// Rows calls f with the rows of a list or map that is written by itself, such as into a savepoint, in the order of their keys.
+// Rows calls f with the rows of a list or map, in key order. It is for writing a value outside a store, such as into a savepoint.
 func Rows(st keyedstate.StateConfig, key, value []byte, f func(key, value []byte) error) error {
 	s := &State{cfg: &keyedstate.SpaceConfig{States: []keyedstate.StateConfig{st}}}
 	sec, err := s.divided(&place{key: string(key)}, value)

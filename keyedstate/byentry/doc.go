@@ -1,7 +1,7 @@
 // Package byentry keeps large lists and maps by entry, in any store of keyed state.
 //
-// A list or map is one value of its key until it outgrows that. Then it is divided: a head says so, and each entry of a
-// map, or a few elements of a list, are a row of their own (keyedstate.RowPrefix). A change writes the rows that it
-// changes, a look at one entry reads one row, and all of it is read in pages. Rows are lists and maps like all others, so
-// a store keeps, expires, checkpoints and moves them as it does everything else, and knows nothing of this.
+// A list or map is stored as one value until it grows too large. It is then divided: a head marks it as divided, and each map
+// entry, or each group of list elements, becomes a separate row (keyedstate.RowPrefix). A change writes only the affected rows, a
+// lookup reads one row, and a full read proceeds in pages. Rows are ordinary lists and maps, so a store keeps, expires, checkpoints
+// and moves them without knowing about division.
 package byentry

@@ -59,7 +59,7 @@ func (s *State) GetDividing(stateID uint32, keyGroup int64, keyLengths []uint32,
 	if err != nil || !long || s.cfg.States[state].Kind == keyedstate.KindValue {
 		return err
 	}
-	n := len(dst.Found) - len(before.Found) // there may have been no room for all
+	n := len(dst.Found) - len(before.Found) // dst may not have had room for all keys
 	if err := s.DivideRead(stateID, keyGroup, keyLengths[:n], keys, nowMs); err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (s *State) DivideRead(stateID uint32, keyGroup int64, keyLengths []uint32, 
 	}
 	_, err = s.divideLonger(&read, WholeBytes, nowMs)
 	if keyedstate.Refusal(err) {
-		return nil // there is no room for it: it stays as it is
+		return nil // there is no room to divide the value, so it stays whole
 	}
 	return err
 }
@@ -158,8 +158,8 @@ var errStopped = errors.New("there are more rows")
 
 const scanRows, scanBytes = 1 << 16, 2 << 20
 
-// rows calls f with the rows of a list or map, in their order, until it returns false; the error is errStopped then.
-// after is what a row's key has behind the prefix.
+// rows calls f with the rows of a list or map, in order. If f returns false, rows returns errStopped. after is the suffix of the
+// row key after which to start.
 func (s *State) rows(p *place, after []byte, f func(row, value []byte) (bool, error)) error {
 	prefix := keyedstate.RowPrefix(nil, []byte(p.key))
 	at := keyedstate.Cursor{KeyGroup: s.group(p), AfterKey: true, Key: append(bytes.Clone(prefix), after...)}
@@ -214,7 +214,7 @@ func (s *State) Whole(stateID uint32, keyGroup int64, key []byte, limit int, now
 	}
 }
 
-// inOrder puts the entries of a map in the order of their keys. Rows are, but for those with very long keys.
+// inOrder sorts the entries of a map by key. Rows are already in that order, except for those with very long keys.
 func (s *State) inOrder(stateID uint32, value []byte) ([]byte, error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil || s.cfg.States[state].Kind != keyedstate.KindMap {

@@ -15,14 +15,14 @@ import (
 const (
 	// WholeBytes is the size up to which a list or map stays one value. A longer one is divided when a client that can read by entry reads it.
 	WholeBytes = 64 << 10
-	// listRowBytes is how far a row of a list grows.
+	// listRowBytes is the size up to which a row of a list grows.
 	listRowBytes = 4 << 10
-	// longestWhich is how much of an entry's key is in the key of its row; a longer one ends in a hash. Two entries
-	// may share a row, which is a map.
+	// longestWhich is how many bytes of an entry's key fit into its row's key; a longer key ends in a hash. Two entries may then
+	// share a row, which is a map.
 	longestWhich = keyedstate.MaxRowSuffix - 64
 )
 
-// Store keeps keyed state: a state backend, or what the log has of a subtask. The methods are those of backend.State.
+// Store holds keyed state: either a state backend, or a subtask's state in the log. The methods are those of backend.State.
 type Store interface {
 	Apply(sections []keyedstate.Section, nowMs int64) error
 	Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error
@@ -33,9 +33,9 @@ type Store interface {
 type State struct {
 	store Store
 	cfg   *keyedstate.SpaceConfig
-	// none is set, by index in cfg.States, where nothing is divided. nil: nobody has looked.
+	// none is set, by index in cfg.States, for states without divided values. It is nil before the first survey.
 	none []bool
-	// values: those of states of one value may be divided, too.
+	// values is set if plain value states may be divided too.
 	values bool
 }
 
@@ -49,7 +49,7 @@ func (s *State) WithValues() *State {
 	return s
 }
 
-// mayDivide reports whether what is of the state may be divided.
+// mayDivide reports whether the values of a state may be divided.
 func (s *State) mayDivide(i int) bool {
 	st := &s.cfg.States[i]
 	return st.Kind != keyedstate.KindValue || s.values && st.TTLMs == 0 && !st.Type.Numeric()
@@ -72,7 +72,7 @@ func (s *State) Survey() error {
 	return nil
 }
 
-// look reports whether a state has rows, by a look at each key group that has any key.
+// look reports whether a state has rows, by checking each key group that has any key.
 func (s *State) look(state int) (some bool, err error) {
 	if store, ok := s.store.(interface{ HasNoRows(state int) bool }); !s.mayDivide(state) || ok && store.HasNoRows(state) {
 		return false, nil
@@ -86,13 +86,13 @@ func (s *State) look(state int) (some bool, err error) {
 		if keyedstate.IsRow(page.Keys) {
 			return true, nil
 		}
-		// A key of a later group is its first one, and rows may come behind it.
+		// A key of a later group is that group's first key, so rows may still follow it.
 		g = max(g+1, page.KeyGroups[0])
 	}
 	return false, nil
 }
 
-// rowsKnown is a store that knows where there are no rows.
+// rowsKnown is a store that knows which states have no rows.
 type rowsKnown interface{ MayHaveRows(state int) bool }
 
 // mayHave reports whether a state may have divided lists or maps.
@@ -104,7 +104,7 @@ func (s *State) mayHave(i int) bool {
 	return !ok || known.MayHaveRows(i)
 }
 
-// found notes that a state has one.
+// found records that a state has a divided value.
 func (s *State) found(i int) {
 	if s.none != nil {
 		s.none[i] = false
@@ -138,10 +138,10 @@ func (p *place) rowOf(dst []byte, kind byte, which []byte) []byte {
 	return binary.BigEndian.AppendUint64(dst, xxhash.Sum64(which))
 }
 
-// divisible: a key that is longer cannot be named by rows, and what it has stays one value.
+// divisible reports whether a key is short enough to appear in row keys. The value of a longer key is never divided.
 func divisible(key []byte) bool { return len(key) <= math.MaxUint16 && !keyedstate.IsRow(key) }
 
-// head is what the head of a list says: where the next elements go. That of a map says nothing.
+// head is the content of a list's head row: where the next elements go. The head of a map has no content.
 type head struct {
 	row  uint64 // the newest
 	size int    // of it, in bytes

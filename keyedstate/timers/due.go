@@ -4,11 +4,11 @@ import "github.com/holdfast-io/holdfast/keyedstate"
 
 // Query asks for timers.
 type Query struct {
-	// UntilMs is the time of the last ones, in ms since 1970.
+	// UntilMs is the latest time to return, in ms since 1970.
 	UntilMs int64
-	// After is the key of the timer behind which to begin, empty for the first.
+	// After is the key of the timer after which to start, or empty to start with the first.
 	After []byte
-	// Limit and MaxBytes bound the answer, but for timers that differ only in their key groups: those stay together.
+	// Limit and MaxBytes limit the answer, except that timers which differ only in their key groups stay together.
 	Limit, MaxBytes int
 }
 
@@ -17,11 +17,11 @@ type Due struct {
 	Lengths   []uint32 // of the keys, in bytes
 	Keys      []byte
 	KeyGroups []uint32
-	// NextMs is the time of the first one that is not among them, nil if there is none.
+	// NextMs is the time of the first timer that is not included, or nil if there is none.
 	NextMs *int64
 }
 
-// add adds the next timer, or notes when it is; then there is no more to add.
+// add appends the next timer. If the timer is not due or does not fit, add records its time in NextMs and returns false.
 func (d *Due) add(t *timer, q *Query) bool {
 	at := keyedstate.TimerTime(t.key)
 	full := len(d.Lengths) >= q.Limit || len(d.Lengths) > 0 && len(d.Keys)+len(t.key) > q.MaxBytes

@@ -23,13 +23,14 @@ type Table interface {
 }
 
 const (
-	// keptTimers is about how many timers an Index has in memory, of a Table one of keptPart if those are more.
+	// keptTimers is roughly how many timers an Index keeps in memory. For a Table it keeps 1/keptPart of all timers if that is
+	// more.
 	keptTimers, keptPart = 1 << 17, 8
 	// leastRead is how many timers of a key group are read at a time, at least.
 	leastRead = 64
 	readBytes = 4 << 20
 
-	// everything is behind the keys of all timers.
+	// everything sorts after the keys of all timers.
 	everything = "\xff\xff"
 )
 
@@ -41,21 +42,23 @@ type Index struct {
 	stateID uint32
 
 	mu sync.Mutex
-	// next has of each key group the timers after floor and up to a key, and no others; nil: nothing is known.
+	// next holds, for each key group, exactly the timers after floor and up to that group's key in through. It is nil if nothing is
+	// cached.
 	next *runs
-	// floor is "", or what after was when there were too many. after is where the newest question began.
+	// after is where the newest query began. floor is "", or the value that after had when the cache last grew too large.
 	floor, after string
-	// through are these keys, by key group - Start; "" where nothing was read, everything where all was.
+	// through holds the key up to which each key group has been read, indexed by key group - Start. It is "" if nothing was read,
+	// and everything if all was.
 	through []string
-	// least is the least of them: up to it next is complete.
+	// least is the minimum of through. Up to that key, next is complete.
 	least string
-	// kept is how many timers it may have.
+	// kept is how many timers the index may hold.
 	kept int
-	// unasked counts the changes since the last question.
+	// unasked counts the changes since the last query.
 	unasked int
 }
 
-// New makes the Index of a state that has a normalized configuration. It costs nothing until somebody asks.
+// New returns the Index of a state with a normalized configuration. It costs nothing until the first query.
 func New(cfg *keyedstate.SpaceConfig, stateID uint32) *Index {
 	return &Index{cfg: cfg, stateID: stateID}
 }
@@ -91,7 +94,7 @@ func (x *Index) Read(st Store, q Query) (*Due, error) {
 	}
 }
 
-// readOn reads more of the key groups that hold up the others.
+// readOn reads more timers of the key groups that have been read least far.
 func (x *Index) readOn(st Store) error {
 	x.kept = keptTimers
 	if t, ok := st.(Table); ok {
@@ -121,7 +124,7 @@ func (x *Index) readOn(st Store) error {
 			if t.group >= end {
 				break
 			}
-			// There are no other keys, but for those that somebody wrote into a savepoint.
+			// Keys that are not timers occur only if a tool wrote them into a savepoint.
 			if _, ok := keyedstate.SplitTimer(page.Keys[at : at+int(n)]); ok && t.key > x.through[t.group-x.cfg.Start] {
 				x.take(t)
 			}
@@ -168,19 +171,19 @@ func (x *Index) Apply(sec *keyedstate.Section) {
 	}
 	x.unasked += len(sec.Ops)
 	if x.unasked > x.next.len()+2*x.kept {
-		x.next = nil // who asked is gone, or far from the next timer
+		x.next = nil // the reader is gone, or its next timer is far away
 	} else if x.next.len() > 3*x.kept {
 		x.cut()
 	}
 }
 
-// dropAsked forgets the timers before the newest question. Who asks has fired them, and their deletions are on their way.
+// dropAsked forgets the timers before the newest query. The reader has fired them, and their deletions will follow.
 func (x *Index) dropAsked() {
 	x.floor = x.after
 	x.next.sorted = x.next.after(x.floor)
 }
 
-// cut forgets all but the next timers.
+// cut forgets all but the earliest timers.
 func (x *Index) cut() {
 	x.dropAsked()
 	x.next.sort(true)

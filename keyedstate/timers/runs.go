@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keysort"
 )
 
-// timer is a timer in its place, or its deletion.
+// timer is a timer with its key group, or the deletion of one.
 type timer struct {
 	key   string
 	group uint32
@@ -22,16 +22,17 @@ func compare(a, b *timer) int {
 	return cmp.Compare(a.group, b.group)
 }
 
-// runs are timers in order. Changes are collected, sorted when somebody asks, and merged with older ones once these are not many more.
-// So memory is read and written in order, where a tree would miss the processor's cache several times for each timer.
+// runs holds timers in sorted runs. Changes are collected, sorted at the next query, and merged with older runs of similar size.
+// Memory is thus accessed sequentially, whereas a tree would miss the processor's cache several times for each timer.
 type runs struct {
-	// sorted have each timer once. The oldest is the first one, and the newest that has a timer says whether it is there.
+	// sorted holds the runs, oldest first, each with a timer at most once. The newest run that has a timer decides whether it
+	// exists.
 	sorted [][]timer
 	fresh  []timer
 	room   keysort.Room
 }
 
-// len counts deletions too, and what they delete.
+// len counts all entries, including deletions and the timers that they delete.
 func (r *runs) len() int {
 	n := len(r.fresh)
 	for _, run := range r.sorted {
@@ -40,7 +41,7 @@ func (r *runs) len() int {
 	return n
 }
 
-// sort makes a run of the fresh changes; with all it leaves one run, without deletions.
+// sort turns the fresh changes into a run. If all is set, it merges everything into one run without deletions.
 func (r *runs) sort(all bool) {
 	if fresh := r.fresh; len(fresh) > 0 {
 		order := keysort.Order(&r.room, len(fresh), func(i uint32) string { return fresh[i].key },
@@ -77,7 +78,7 @@ func pack(run []timer) {
 	}
 }
 
-// newest leaves the last change of each timer. The oldest run needs no deletions.
+// newest keeps only the last change of each timer. The oldest run needs no deletions.
 func newest(run []timer, oldest bool) []timer {
 	out := run[:0]
 	for i := range run {
@@ -102,10 +103,10 @@ func merge(older, newer []timer, oldest bool) []timer {
 	}
 }
 
-// cursor is what is left of runs.
+// cursor holds the unread remainder of each run.
 type cursor [][]timer
 
-// after begins with the first timer whose key is greater.
+// after returns a cursor at the first timer whose key is greater than key.
 func (r *runs) after(key string) cursor {
 	r.sort(false)
 	c := slices.Clone(r.sorted)
@@ -123,7 +124,7 @@ func above(run []timer, key string) int {
 
 // next returns the newest change of the next timer, nil at the end.
 func (c cursor) next() (first *timer) {
-	var have uint64 // the runs that begin with it; each is more than twice as long as the next one
+	var have uint64 // bit mask of the runs that begin with this timer; each run is more than twice as long as the next
 	for i, run := range c {
 		if len(run) == 0 {
 			continue
@@ -147,7 +148,7 @@ func (c cursor) next() (first *timer) {
 	return first
 }
 
-// dropGone forgets the deleted timers before the first one that is there, which every question would have to pass.
+// dropGone forgets the deleted timers before the first live one, which every query would otherwise have to skip.
 func (r *runs) dropGone() {
 	for c := r.after(""); ; copy(r.sorted, c) {
 		if t := c.next(); t == nil || !t.gone {

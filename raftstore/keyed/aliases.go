@@ -2,8 +2,8 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// This file has the names under which release 0.1.0 had what is in package keyedstate.
-// State backends that were written for it use them; new code imports package keyedstate.
+// This file keeps the names under which release 0.1.0 exported the contents of package keyedstate. State backends that were written
+// for that release use them; new code imports package keyedstate.
 
 type (
 	// Section is keyedstate.Section.

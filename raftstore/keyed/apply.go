@@ -7,10 +7,10 @@ import "github.com/holdfast-io/holdfast/keyedstate"
 type flush struct {
 	keyedstate.Batch
 	undo keyedstate.Undo
-	// scratch is where a value of a list, a map or a state with a TTL is made.
+	// scratch is the buffer in which values of lists, maps and states with a TTL are built.
 	scratch []byte
 	nowMs   int64
-	// stored: values are stored ones, as Load gets them.
+	// stored is set if the values are in stored form, as in Load.
 	stored bool
 }
 
@@ -66,7 +66,7 @@ func (f *flush) apply(sp *space, sections []keyedstate.Section) error {
 	err := f.run(sp, sections, &f.undo)
 	if err == nil {
 		if err = f.limits(sp); err != nil && sp.dropExpired(f.nowMs) {
-			err = f.limits(sp) // what is over must not make a state too large
+			err = f.limits(sp) // expired entries must not make a state too large
 		}
 	}
 	if err != nil {
@@ -170,7 +170,7 @@ func (sp *space) applyOp(d *stateData, group int, typ keyedstate.Type, op keyeds
 func (sp *space) remove(d *stateData, group int, hash uint32, key []byte) {
 	if t := d.table(group); t == nil || t.epoch != sp.epoch {
 		if _, ok := t.get(hash, key); !ok {
-			return // nothing to delete is no reason to copy a table
+			return // do not copy a table if there is nothing to delete
 		}
 	}
 	t := sp.writable(d, group)
@@ -179,14 +179,14 @@ func (sp *space) remove(d *stateData, group int, hash uint32, key []byte) {
 	d.account(t, bytes, entries)
 }
 
-// account adds what became of a table, which had bytes and entries before.
+// account updates the state's totals for a table that previously had the given bytes and entries.
 func (d *stateData) account(t *table, bytes int64, entries int) {
 	d.bytes += t.bytes - bytes
 	d.entries += int64(t.entries - entries)
 	d.rows = d.rows || t.rows
 }
 
-// rollback takes back what a refused flush did.
+// rollback undoes the changes of a refused flush.
 func (sp *space) rollback(u *keyedstate.Undo) {
 	u.Rollback(func(si, group int, hash uint32, key, value []byte) {
 		sp.applyOp(&sp.live[si], group, keyedstate.TypeOther, keyedstate.OpPut, hash, key, value)

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// minGarbage is what may lie dead in an arena whatever its size, in bytes.
+// minGarbage is how many dead bytes any arena may hold, however small it is.
 const minGarbage = 1 << 10
 
 // appendEntry writes an entry with room bytes for its value at the end of the
@@ -32,9 +32,8 @@ func (t *table) reserve(n int) {
 	if cap(t.arena)-len(t.arena) >= n {
 		return
 	}
-	// The garbage limit of maybeCompact lets the arena reach 4/3 of what is
-	// live: with half as much again, churn of a steady size ends up in a fixed
-	// buffer.
+	// maybeCompact lets the arena reach 4/3 of the live bytes. Growing by half leaves room for that, so steady churn settles in a
+	// fixed buffer.
 	grown := make([]byte, len(t.arena), len(t.arena)+len(t.arena)/2+n+64)
 	copy(grown, t.arena)
 	t.arena = grown
@@ -72,8 +71,8 @@ func (t *table) each(f func(off uint32, key, value []byte) bool) {
 	}
 }
 
-// maybeCompact compacts when more than a quarter of the arena is garbage,
-// which pays each compaction by the changes since the last one.
+// maybeCompact compacts the arena when more than a quarter of it is garbage, which amortizes each compaction over the changes since
+// the last one.
 func (t *table) maybeCompact() {
 	if t.garbage > minGarbage && t.garbage > len(t.arena)/4 {
 		t.compact()

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Errors of a Store beside those of package state. All of them mean "not applied" and
-// depend on contents and input alone, so every replica returns the same one.
+// Errors of a Store, in addition to those of package keyedstate. All of them mean "not applied" and depend only on contents and
+// input, so every replica returns the same one.
 var (
 	// ErrUnknownSpace: no space with that subtask id.
 	ErrUnknownSpace = errors.New("keyed: unknown space")
@@ -22,7 +22,7 @@ var (
 	ErrReleased = errors.New("keyed: view released")
 )
 
-// wrapf returns an error that matches sentinel and tells the detail.
+// wrapf returns an error that matches sentinel and adds a detail.
 func wrapf(sentinel error, format string, args ...any) error {
 	return fmt.Errorf("%w: %s", sentinel, fmt.Sprintf(format, args...))
 }

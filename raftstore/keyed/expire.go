@@ -8,23 +8,21 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// cleaner is how far the removal of what is over has come. It walks through the
-// tables of the states with a TTL, one after the other, and is paid by the ops of
-// flushes: what it does depends on contents and commands alone, so that every replica
-// removes the same at the same entry of the log. It is part of the snapshot.
+// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, using credit that
+// the ops of flushes earn. Its work depends only on contents and commands, so every replica removes the same entries at the same
+// log index. It is part of the snapshot.
 type cleaner struct {
 	state, group uint32 // indices: the next table
 	credit       uint64
 }
 
 const (
-	// A flush pays for looking at cleanPerOp entries an op, and cleanPerFlush more. A
-	// table costs its entries, and one for each cleanBytes of them.
+	// A flush earns credit for checking cleanPerOp entries per op, plus cleanPerFlush. A table costs one credit for each entry, and
+	// one for every cleanBytes bytes.
 	cleanPerOp    = 4
 	cleanPerFlush = 64
 	cleanBytes    = 64
-	// cleanTables bounds the tables of one flush, keepCredit what is saved up where
-	// they were cheap.
+	// cleanTables limits the tables that one flush cleans. keepCredit limits the credit that is saved up when tables were cheap.
 	cleanTables = 32
 	keepCredit  = 1 << 12
 )
@@ -34,7 +32,7 @@ func (sp *space) hasTTL() bool {
 	return slices.ContainsFunc(sp.cfg.States, func(c keyedstate.StateConfig) bool { return c.TTLMs > 0 })
 }
 
-// cleanUp goes on with the removal of what is over, after a flush.
+// cleanUp continues removing expired entries after a flush.
 func (sp *space) cleanUp(sections []keyedstate.Section, nowMs int64) {
 	ops := 0
 	for i := range sections {
@@ -81,13 +79,13 @@ func (c *cleaner) next(sp *space) {
 	}
 }
 
-// within reports whether the place is one of the space.
+// within reports whether the cleaner's position is valid for the space.
 func (c cleaner) within(cfg *keyedstate.SpaceConfig) bool {
 	return (c.state == 0 || int(c.state) < len(cfg.States)) && (c.group == 0 || c.group < cfg.End-cfg.Start)
 }
 
-// dropExpired removes all that is over from the states with a TTL that are above
-// their limit, and reports whether there are such states.
+// dropExpired removes all expired entries from the states with a TTL that are above their limit, and reports whether there are such
+// states.
 func (sp *space) dropExpired(nowMs int64) (dropped bool) {
 	for si := range sp.live {
 		limit := sp.cfg.States[si].MaxBytes
@@ -102,15 +100,14 @@ func (sp *space) dropExpired(nowMs int64) (dropped bool) {
 	return dropped
 }
 
-// cleanTable removes what is over from one table. A table with nothing to remove is
-// only read.
+// cleanTable removes the expired entries of one table. A table without any is only read.
 func (sp *space) cleanTable(si, group int, nowMs int64) {
 	cfg, d := &sp.cfg.States[si], &sp.live[si]
 	t := d.table(group)
 	if t == nil || cfg.TTLMs == 0 {
 		return
 	}
-	var expired [][]byte // copies: the table moves entries
+	var expired [][]byte // copies, because the table moves its entries
 	t.each(func(_ uint32, key, value []byte) bool {
 		if cfg.AnyExpired(value, nowMs) {
 			expired = append(expired, slices.Clone(key))

@@ -88,7 +88,7 @@ func (h *hasher) state(d *stateData) {
 	}
 }
 
-// sum adds up a hash of every entry: addition does not see the order.
+// sum adds up a hash of every entry, so that the order does not matter.
 func (t *table) sum() uint64 {
 	total := uint64(0)
 	t.each(func(_ uint32, key, value []byte) bool {

@@ -2,7 +2,8 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// What is near a limit. These walk through a state, which is bounded, and are for people: nothing that is replicated uses them.
+// These methods find data that is near a limit, for warnings to the user. They walk through a whole state, whose size is limited.
+// Replicated code never uses them.
 
 // LiveBytes is like Bytes, but leaves out entries that have expired by nowMs. Such entries are removed only by flushes.
 func (s *Store) LiveBytes(id uint64, stateID uint32, nowMs int64) (bytes, entries int64, err error) {

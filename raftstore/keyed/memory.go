@@ -2,7 +2,7 @@ package keyed
 
 import "slices"
 
-// Sizes of what a table and a directory are made of, in bytes.
+// The sizes of the building blocks of tables and directories, in bytes.
 const (
 	wordBytes   = 8  // a slot, and a pointer to a table
 	headerBytes = 88 // the fields of a table
@@ -18,8 +18,8 @@ func (s *Store) MemoryBytes() (bytes int64) {
 	return bytes
 }
 
-// MemoryOf is MemoryBytes of some spaces, with room for one more copy of their live tables: after a checkpoint or a Raft snapshot, a few
-// changes make that copy at once. An unknown space takes nothing.
+// MemoryOf is like MemoryBytes for the given spaces. It includes room for one more copy of their live tables, which a few changes
+// create after a checkpoint or a Raft snapshot. An unknown space counts as 0.
 func (s *Store) MemoryOf(ids []uint64) (bytes int64) {
 	for _, id := range ids {
 		if sp := s.spaces[id]; sp != nil {
@@ -38,7 +38,7 @@ func imageBytes(images []image) (bytes int64) {
 		for si, d := range im.states {
 			bytes += int64(cap(d.groups)) * wordBytes
 			for g, t := range d.groups {
-				// Images share a table only in the same place.
+				// Images can share a table only at the same state and key group.
 				if t != nil && !slices.ContainsFunc(images[:i], func(o image) bool { return g < len(o.states[si].groups) && o.states[si].groups[g] == t }) {
 					bytes += headerBytes + int64(cap(t.slots))*wordBytes + int64(cap(t.arena))
 				}

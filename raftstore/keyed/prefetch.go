@@ -2,12 +2,9 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// A lookup in a state that does not fit the processor's caches is two memory
-// accesses that depend on each other, the slot and the entry, and one op would
-// wait for both before the next begins. warm makes the accesses of a batch
-// first, with nothing between them that depends on them, so that the
-// processor has many under way at a time. DESIGN.md has what it gains; a small
-// state loses nothing.
+// A lookup in a state that exceeds the processor's caches needs two dependent memory accesses, to the slot and to the entry, and
+// each op would wait for both. warm makes these accesses for a whole batch first, independently of each other, so that the
+// processor overlaps them. DESIGN.md gives the gain; a small state loses nothing.
 const warmBatch = 32
 
 // warm touches the slots and entries of up to warmBatch keys, given by their hashes: all

@@ -52,9 +52,8 @@ func readHeader(rr *recordReader) error {
 	return nil
 }
 
-// restorer collects spaces record by record. Directories are made at the end
-// only, after the checksum: they are larger than the records that ask for
-// them.
+// restorer collects spaces record by record. It builds directories only after the checksum has been verified, because they are much
+// larger than the records that describe them.
 type restorer struct {
 	spaces []*restoredSpace
 	open   *openTable // the table that entries records belong to
@@ -84,14 +83,14 @@ type openTable struct {
 	entries, bytes uint64 // as declared
 }
 
-// The epochs of restored tables and spaces: those that only the live state
-// refers to are its own, the others are cloned on the first write.
+// The epochs of restored tables and spaces. The live state owns the tables that only it refers to, and clones the others on the
+// first write.
 const (
 	sharedEpoch = 0
 	ownEpoch    = 1
 )
 
-// record takes one record in.
+// record processes one record.
 func (re *restorer) record(typ byte, p *payload) error {
 	if typ == recordEntries {
 		return re.entries(p)
@@ -171,7 +170,7 @@ func (re *restorer) image(p *payload) error {
 	return nil
 }
 
-// finish makes the Store of what was collected.
+// finish builds the Store from the collected records.
 func (re *restorer) finish() (*Store, error) {
 	if err := re.closeTable(); err != nil {
 		return nil, err
@@ -192,7 +191,7 @@ func (re *restorer) finish() (*Store, error) {
 	return s, nil
 }
 
-// directory makes the states of an image with their sums.
+// directory builds the states of an image, with their totals.
 func (sp *restoredSpace) directory(im *restoredImage) []stateData {
 	states := make([]stateData, len(sp.cfg.States))
 	for _, pl := range im.places {

@@ -4,7 +4,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// place reads a place and appends it to the open image, after the last one.
+// place reads a table's state and key group, and appends that place to the open image. Places must be in order.
 func (re *restorer) place(p *payload) (*restoredSpace, *placed, error) {
 	sp := re.last()
 	if sp == nil || len(sp.images) == 0 {
@@ -47,9 +47,8 @@ func (re *restorer) table(p *payload) error {
 	return nil
 }
 
-// maxPresize bounds the memory taken on the word of a table record, in bytes.
-// One such record at a time can be wrong: the next is read only after the
-// entries of this one came as declared.
+// maxPresize limits the bytes that are preallocated from a table record's declared size. Only one such record can be wrong at a
+// time, because the next is read only after this one's entries have arrived as declared.
 const maxPresize = 4 << 20
 
 // newTableFor returns a table with room for what a snapshot declares.
@@ -66,7 +65,7 @@ func newTableFor(epoch, entries, bytes uint64) *table {
 	return t
 }
 
-// ref places a table that an earlier image has at the same place.
+// ref reuses a table that an earlier image has at the same place.
 func (re *restorer) ref(p *payload) error {
 	sp, pl, err := re.place(p)
 	if err != nil {

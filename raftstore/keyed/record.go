@@ -28,7 +28,7 @@ const (
 	snapshotFormat = 1
 
 	recordHead = 5
-	// chunkBytes is where an entries record is closed and the buffer written.
+	// chunkBytes is the size at which an entries record is closed and the buffer is written.
 	chunkBytes = 64 << 10
 	maxPayload = chunkBytes + keyedstate.MaxKeyBytes + keyedstate.MaxValueBytes + 1<<10
 )
@@ -85,8 +85,7 @@ func (w *recordWriter) close() error {
 	return w.err
 }
 
-// recordReader reads records and never asks for more memory than the input
-// has bytes, but for one chunk.
+// recordReader reads records. It never allocates more than the size of the input plus one chunk.
 type recordReader struct {
 	r   io.Reader
 	buf []byte

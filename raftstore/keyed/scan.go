@@ -11,14 +11,11 @@ import (
 // asked for.
 const MaxScanRows = 1 << 16
 
-// Scan returns the entries of a state in a version, 0 being the live state,
-// that follow a cursor in the order (key group, key bytes): at most limit of
-// them, and keys + values of at most maxBytes bytes, but at least one entry.
-// next continues after the last one; done means that there are no more. A key
-// that exists all through a sequence of pages appears in it exactly once,
-// whatever is written between the pages. A page costs a look at every entry
-// of each key group that it touches. Errors: ErrUnknownSpace,
-// ErrUnknownVersion, ErrUnknownState, ErrMalformed for a limit below 1.
+// Scan returns the entries of a state that follow a cursor, ordered by key group and key. Version 0 is the live state. A page has
+// at most limit entries and maxBytes bytes of keys and values, but at least one entry. next continues after the last entry, and
+// done means that there are no more. A key that exists throughout a sequence of pages appears exactly once, whatever is written
+// between the pages. A page visits every entry of each key group that it touches. Errors: ErrUnknownSpace, ErrUnknownVersion,
+// ErrUnknownState, ErrMalformed for a limit below 1.
 //
 // Live reads may run concurrently with each other, not with the writer.
 func (s *Store) Scan(id, version uint64, stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
@@ -72,7 +69,7 @@ func smallestKeys(t *table, fromStart bool, low []byte, n int) []uint32 {
 		slices.SortFunc(picked, byKey)
 		picked = picked[:min(n, len(picked))]
 	}
-	var top []byte // once n are known: the largest that can still matter
+	var top []byte // once n keys are known, the largest that can still matter
 	t.each(func(off uint32, key, _ []byte) bool {
 		if !fromStart && bytes.Compare(key, low) <= 0 || top != nil && bytes.Compare(key, top) >= 0 {
 			return true

@@ -20,17 +20,19 @@ type space struct {
 	epoch uint64
 	clean cleaner
 
-	// timers are the next ones of the states that somebody asked for, by number. Those who read may ask at a time.
+	// timers caches the next timers of each state that was queried, by state id. The mutex is needed because readers may query
+	// concurrently.
 	timersMu sync.Mutex
 	timers   map[uint32]*timers.Index
 }
 
-// stateData is one state: a table a key group and the sums over them.
+// stateData is one state: a table for each key group, and their totals.
 type stateData struct {
 	groups  []*table // by key group - Start; nil, or nil elements, are empty
 	bytes   int64    // keys + values of live entries
 	entries int64
-	// rows: there were rows of divided lists or maps, since the state or this copy of it was made. It saves looking for them.
+	// rows is set if the state has had rows of divided lists or maps since it, or this copy of it, was created. Otherwise there is
+	// no need to look for them.
 	rows bool
 }
 
@@ -68,8 +70,8 @@ func (sp *space) writable(d *stateData, i int) *table {
 	return t
 }
 
-// share returns the states with directories of their own over the same
-// tables. The caller raises the epoch of whoever goes on writing.
+// share returns a copy of the states with new directories that point to the same tables. The caller must raise the epoch of the
+// side that keeps writing.
 func share(states []stateData) []stateData {
 	out := slices.Clone(states)
 	for i := range out {

@@ -19,8 +19,7 @@ func (s *Store) nextEpoch() uint64 {
 	return s.epoch
 }
 
-// Create makes the empty space of a subtask. Errors: ErrSpaceExists,
-// ErrMalformed for a configuration that cannot be.
+// Create makes the empty space of a subtask. Errors: ErrSpaceExists, ErrMalformed for an invalid configuration.
 func (s *Store) Create(id uint64, cfg keyedstate.SpaceConfig) error {
 	if s.Has(id) {
 		return wrapf(ErrSpaceExists, "%d", id)
@@ -42,8 +41,8 @@ func (s *Store) Has(id uint64) bool {
 	return ok
 }
 
-// Bytes returns keys + values of the live entries of a state in bytes, and
-// the number of those entries. Errors: ErrUnknownSpace, ErrUnknownState.
+// Bytes returns the size of the keys and values of a state's live entries, and their number. Errors: ErrUnknownSpace,
+// ErrUnknownState.
 func (s *Store) Bytes(id uint64, stateID uint32) (bytes, entries int64, err error) {
 	sp, err := s.space(id)
 	if err != nil {

@@ -17,21 +17,18 @@ const (
 
 	// deadBit in the key length marks an entry that no slot refers to.
 	deadBit = 1 << 31
-	// maxTableBytes bounds entryHeader + key + value summed over the live
-	// entries. It is a function of the contents, so replicas agree on it
-	// whatever their garbage; with the slack and garbage that the rules in
-	// compact.go allow, the arena stays below what a uint32 can address.
+	// maxTableBytes limits the sum of entryHeader + key + value over the live entries. That sum depends only on the contents, so
+	// replicas agree on it whatever garbage they hold. Even with the slack and garbage that compact.go allows, the arena stays
+	// addressable by a uint32.
 	maxTableBytes = 512 << 20
 )
 
-// A table holds the entries of one state in one key group. It has no pointer
-// a key: slots is an open-addressing index with linear probing over entries
-// in one arena. A slot is 0 or hash<<32 | offset+1 with the low 32 bits of
-// the key's hash: a probe touches the arena only where those agree, and
-// growing the index reads no key.
+// A table holds the entries of one state in one key group, without a pointer for each key. slots is an open-addressing index with
+// linear probing over the entries in one arena. A slot is 0, or hash<<32 | offset+1 with the low 32 bits of the key's hash. A probe
+// therefore touches the arena only if the hashes match, and growing the index reads no key.
 type table struct {
-	// epoch of the space when the table became this owner's alone. The table
-	// may be changed only while it equals space.epoch.
+	// epoch is the space's epoch at the time when the space became the table's only owner. The table may be changed only while it
+	// equals space.epoch.
 	epoch   uint64
 	slots   keyedstate.Index
 	arena   []byte
@@ -150,7 +147,7 @@ func (t *table) update(slot, off uint32, value []byte) {
 		return
 	}
 	room = len(value)
-	if len(value) > old { // it grows: expect more of it
+	if len(value) > old { // the value is growing, so expect more growth
 		room += room / 4
 	}
 	moved := t.appendEntry(t.key(off), value, room)
@@ -159,7 +156,7 @@ func (t *table) update(slot, off uint32, value []byte) {
 	t.maybeCompact()
 }
 
-// extend puts tail behind the value of a key that is there.
+// extend appends tail to the value of an existing key.
 func (t *table) extend(hash uint32, key, tail []byte) {
 	slot, off, ok := t.find(hash, key)
 	if !ok {

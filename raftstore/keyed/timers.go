@@ -28,7 +28,7 @@ func (sp *space) timersOf(stateID uint32) *timers.Index {
 	return x
 }
 
-// tellTimers tells of a flush that was applied.
+// tellTimers updates the timer indexes after a flush was applied.
 func (sp *space) tellTimers(sections []keyedstate.Section) {
 	for i := range sections {
 		if x := sp.timers[sections[i].StateID]; x != nil {

@@ -1,7 +1,6 @@
 package keyed
 
-// TotalBytes returns keys + values of live entries over all states of a space,
-// in bytes; 0 for an unknown one.
+// TotalBytes returns the size of the keys and values of all live entries in a space, or 0 for an unknown space.
 func (s *Store) TotalBytes(id uint64) int64 {
 	sp := s.spaces[id]
 	if sp == nil {

@@ -7,10 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// View is an immutable picture of a Store at the moment of Capture: every
-// space with its configuration, live state and frozen versions. It is read
-// with no lock while the writer goes on. Its methods may be called
-// concurrently, but for Release.
+// View is an immutable copy of a Store at the moment of Capture: every space with its configuration, live state and frozen
+// versions. It can be read without a lock while the writer continues. All methods except Release may be called concurrently.
 type View struct {
 	spaces   []viewSpace // by id
 	released bool
@@ -23,8 +21,8 @@ type viewSpace struct {
 	clean  cleaner
 }
 
-// Capture returns a View of now in O(total key groups). It is a write: until
-// the next Capture each table is copied once when it is next changed.
+// Capture returns a View of the current contents in O(total key groups) time. It counts as a write, because each table is copied
+// once when it is next changed.
 func (s *Store) Capture() *View {
 	v := &View{spaces: make([]viewSpace, 0, len(s.spaces))}
 	for _, id := range slices.Sorted(maps.Keys(s.spaces)) {

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// maxDetailBytes bounds what a record says of a request.
+// maxDetailBytes limits the description of a request in an audit record.
 const maxDetailBytes = 16 << 10
 
 // auditLog records who changed what, or tried to. The node that was called writes the record, once the outcome is known.
@@ -78,7 +78,7 @@ func (a *auditLog) write(c *caller, name string, request, response any, err erro
 	a.log.LogAttrs(context.Background(), slog.LevelInfo, "audit", attrs...)
 }
 
-// outcomeOf is OK, or the reason of an error.
+// outcomeOf returns "OK", or the reason of an error.
 func outcomeOf(err error) string {
 	st := status.Convert(err)
 	for _, d := range st.Details() {
@@ -89,14 +89,15 @@ func outcomeOf(err error) string {
 	return strings.ToUpper(st.Code().String())
 }
 
-// changedNothing knows what every process of a program asks when it starts or stands by, and dry runs.
+// changedNothing reports whether a call needs no audit record: a dry run, or a request that every process sends when it starts or
+// stands by.
 func changedNothing(request, response any, outcome string) bool {
 	submitted, _ := response.(*holdfastv1.SubmitResponse)
 	seek, _ := request.(*holdfastv1.SeekRequest)
 	return submitted.GetJoined() || outcome == "SUPERSEDED" || seek.GetDryRun()
 }
 
-// describe returns a request without what may be secret or large: properties, and state.
+// describe returns a request as text, without properties and state, which may be secret or large.
 func (c *caller) describe(request, response any) string {
 	switch r := request.(type) {
 	case *holdfastv1.SetRulesRequest:

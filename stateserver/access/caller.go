@@ -19,16 +19,16 @@ import (
 // secondLook bounds how long a refusal waits for rules that were committed a moment ago.
 const secondLook = time.Second
 
-// caller is one call, and who makes it.
+// caller holds one call and its caller's identity.
 type caller struct {
 	guard       *Guard
 	credentials Credentials
-	// vouched: another node has forwarded the call, by whose configuration the caller administers.
+	// vouched is set if another node forwarded the call, and that node's configuration makes the caller an administrator.
 	vouched bool
 
 	mu sync.Mutex
 	id Identity
-	// relied is what the call was allowed by. A stream ends when one of them no longer holds.
+	// relied lists the roles on which the call was allowed. A stream ends when its caller loses one of them.
 	relied []need
 	// detail is what the audit log says in place of the request.
 	detail string
@@ -37,14 +37,14 @@ type caller struct {
 // need is a role that a call depends on.
 type need struct {
 	role Role
-	// job is a name; an id, too, if byID. With some, the role for any job will do.
+	// job is a job's name or, if byID is set, possibly its id. If some is set, the role for any job will do.
 	job        string
 	byID, some bool
 }
 
 type callerKey struct{}
 
-// callerOf is nil for what a node does by itself.
+// callerOf returns the caller of ctx, or nil for a node's own call.
 func callerOf(ctx context.Context) *caller {
 	c, _ := ctx.Value(callerKey{}).(*caller)
 	return c
@@ -94,14 +94,14 @@ func (c *caller) grants() []*holdfastv1.Grant {
 	return c.guard.grantsOf(c.identity())
 }
 
-// require judges, and before it refuses, again by all that is committed: a refusal is final for the caller, and the
-// grant or the job may be a moment old.
+// require authorizes a need. Before it refuses, it catches up with the log and checks again, because a refusal is final and the
+// grant or the job may be very recent.
 func (c *caller) require(ctx context.Context, n need) *holdfastv1.Error {
 	c.mu.Lock()
 	c.relied = append(c.relied, n)
 	c.mu.Unlock()
-	if n.byID && !rules.Give(c.grants(), n.role, "") { // only a grant for all jobs fits no name
-		// An id that this node does not know yet must not be judged as a name.
+	if n.byID && !rules.Give(c.grants(), n.role, "") { // only a grant for all jobs matches the empty name
+		// An id that this node does not know yet must not be treated as a name.
 		if _, _, e := c.guard.find(ctx, n.job); e != nil {
 			return e
 		}
@@ -113,7 +113,7 @@ func (c *caller) require(ctx context.Context, n need) *holdfastv1.Error {
 	return c.judge(n)
 }
 
-// lookAgain catches up if that can be done at once. Else what this node knows decides.
+// lookAgain catches up with the log if that is quick. Otherwise this node's current state decides.
 func (g *Guard) lookAgain(ctx context.Context) {
 	if g.node.LeaderID() != "" {
 		ctx, cancel := link.WithReserve(ctx, secondLook)
@@ -122,7 +122,7 @@ func (g *Guard) lookAgain(ctx context.Context) {
 	}
 }
 
-// find returns the name of the job with this id or name, by all that is committed if need be.
+// find returns the name of the job with this id or name. It catches up with the log if necessary.
 func (g *Guard) find(ctx context.Context, job string) (name string, known bool, e *holdfastv1.Error) {
 	if name, known = g.nameOf(job); known || !jobID.MatchString(job) {
 		return name, known, nil
@@ -141,7 +141,7 @@ func (g *Guard) nameOf(job string) (name string, known bool) {
 
 var jobID = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// judge decides by what this node has applied.
+// judge authorizes a need against the state that this node has applied.
 func (c *caller) judge(n need) *holdfastv1.Error {
 	own, known := c.grants(), true
 	if n.byID {
@@ -162,7 +162,7 @@ func (c *caller) judge(n need) *holdfastv1.Error {
 	return denied(id, n)
 }
 
-// denied says which role would do, and how it is given.
+// denied returns the refusal that names the missing role, and how to grant it.
 func denied(id Identity, n need) *holdfastv1.Error {
 	role, job := rules.RoleName(n.role), failure.Cut(n.job, failure.MaxShownBytes)
 	what, jobs := fmt.Sprintf(" for job %q", job), " --jobs "+shell.Word(job)

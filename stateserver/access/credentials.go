@@ -14,14 +14,14 @@ import (
 
 // Credentials holds the token and certificate that a caller presented.
 type Credentials struct {
-	// Token is one of the file of tokens, or a JWT of the OIDC issuer. It weighs more than a certificate.
+	// Token is a token from the token file, or a JWT from the OIDC issuer. It takes precedence over a certificate.
 	Token string
 	// Certificate is a client certificate that TLS has verified.
 	Certificate *x509.Certificate
 	// Address is where the call came from, for the audit log.
 	Address string
 
-	// socket: the caller could open the node's Unix socket.
+	// socket is set if the caller connected through the node's Unix socket.
 	socket bool
 	// known is set if the caller has been identified already: by Screen, or on the stream for which this node makes the call.
 	known *Identity
@@ -42,13 +42,13 @@ const SocketUser = "unix-socket"
 type Identity struct {
 	Name   string
 	Groups []string
-	// Anonymous: the caller presented nothing.
+	// Anonymous is set if the caller presented no credentials.
 	Anonymous bool
-	// Expires is when what the caller presented is no longer valid; zero: never.
+	// Expires is when the caller's credentials expire, or zero for never.
 	Expires time.Time
 	// Source is one of the By constants; empty if Anonymous.
 	Source string
-	// Remark is a sentence that a refusal adds, about why the caller may lack a role; mostly empty.
+	// Remark is an optional sentence that a refusal adds, about why the caller may lack a role.
 	Remark string
 }
 
@@ -60,8 +60,8 @@ func (id Identity) String() string {
 	return fmt.Sprintf("user %q", id.Name)
 }
 
-// ofCertificate returns the common name and the organizations, as in Kubernetes. Certificates of workloads often have only a URI
-// or a DNS name.
+// ofCertificate takes the user from the common name and the groups from the organizations, as Kubernetes does. Certificates of
+// workloads often have only a URI or a DNS name.
 func ofCertificate(c *x509.Certificate) Identity {
 	id := Identity{Name: c.Subject.CommonName, Groups: c.Subject.Organization, Expires: c.NotAfter, Source: ByCertificate}
 	switch {

@@ -21,10 +21,10 @@ import (
 type Config struct {
 	// Settings are the keys access.*.
 	Settings config.Access
-	// Certificates: the port for clients has authorities for their certificates.
+	// Certificates is set if the client port has CAs for client certificates.
 	Certificates bool
-	// CaughtUp is closed once this node has caught up with a leader since it started. AwaitCaughtUp waits for that as long as
-	// an operator's stream does, and tells if it was in vain.
+	// CaughtUp is closed once this node has caught up with a leader since it started. AwaitCaughtUp waits for that as long as a
+	// worker's stream does, and returns an error if it times out.
 	CaughtUp      <-chan struct{}
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
 	// ClusterVersion waits for a version that is about to be raised.
@@ -38,7 +38,7 @@ type Config struct {
 type Guard struct {
 	cfg  Config
 	node *link.Node
-	// administrators are those of this node's configuration.
+	// administrators holds the grants from this node's configuration.
 	administrators []*holdfastv1.Grant
 	// tokens and issuer are nil where the node has none.
 	tokens *tokenFile
@@ -81,7 +81,7 @@ func (g *Guard) Identify(ctx context.Context, c Credentials) (Identity, error) {
 	return id, failure.Status(e)
 }
 
-// takesTokens reports whether this node can know anybody by a token. One that cannot ignores them, as older releases do.
+// takesTokens reports whether this node can authenticate tokens. A node that cannot ignores them, as older releases do.
 func (g *Guard) takesTokens() bool { return g.tokens != nil || g.issuer != nil }
 
 func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfastv1.Error) {
@@ -100,7 +100,7 @@ func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfas
 	return Identity{}, g.nobody()
 }
 
-// nobody returns the answer to a caller who has presented nothing that this node takes.
+// nobody returns the error for a caller without any credentials that this node accepts.
 func (g *Guard) nobody() *holdfastv1.Error {
 	const certificate, token = "a client certificate (HOLDFAST_TLS_CERT_FILE)", "a token (HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE)"
 	switch {
@@ -142,21 +142,21 @@ func (g *Guard) Allows(id Identity, role Role, job string) bool {
 	return job == "" && rules.GiveSome(own, role) || rules.Give(own, role, job)
 }
 
-// rules are those that this node has applied.
+// rules returns the rules that this node has applied.
 func (g *Guard) rules() (r *holdfastv1.Rules) {
 	g.node.Read(func(view *coordinator.View, _ *keyed.Store) { r = view.Rules() })
 	return r
 }
 
-// restricts reports whether only what is granted is allowed.
+// restricts reports whether callers are limited to what is granted to them.
 func (g *Guard) restricts(r *holdfastv1.Rules) bool {
 	return !rules.Empty(r) || len(g.administrators) > 0
 }
 
-// everything is what every caller has while there is no rule.
+// everything is the grant that every caller has while there are no rules.
 var everything = []*holdfastv1.Grant{{User: rules.Any, Role: Administer, Jobs: rules.Any}}
 
-// grantsOf are those that apply to a caller now.
+// grantsOf returns the grants that currently apply to a caller.
 func (g *Guard) grantsOf(id Identity) []*holdfastv1.Grant {
 	r := g.rules()
 	if !g.restricts(r) {
@@ -165,7 +165,7 @@ func (g *Guard) grantsOf(id Identity) []*holdfastv1.Grant {
 	return g.grantsBy(r, id)
 }
 
-// grantsBy are those that a caller has by some rules, and by this node's configuration.
+// grantsBy returns a caller's grants under the given rules and this node's configuration.
 func (g *Guard) grantsBy(r *holdfastv1.Rules, id Identity) []*holdfastv1.Grant {
 	if id.Anonymous {
 		return nil

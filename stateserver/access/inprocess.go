@@ -72,7 +72,7 @@ func (l *Local) DialFor(ctx context.Context, opts ...grpc.DialOption) (*grpc.Cli
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial), grpc.WithPerRPCCredentials(onBehalf{c}))...)
 }
 
-// boundConn is closed with a context, unless it is closed before.
+// boundConn is a connection that is closed when a context ends, at the latest.
 type boundConn struct {
 	net.Conn
 	unbind func() bool
@@ -110,7 +110,7 @@ func localHeaders(ctx context.Context) context.Context {
 func FromLocal(ctx context.Context) Credentials {
 	c := Credentials{Token: header(ctx, localToken), Address: header(ctx, localAddress)}
 	if raw := header(ctx, localCertificate); raw != "" {
-		c.Certificate, _ = x509.ParseCertificate([]byte(raw)) // what is no certificate counts as none
+		c.Certificate, _ = x509.ParseCertificate([]byte(raw)) // an invalid certificate counts as none
 	}
 	if known := new(Identity); json.Unmarshal([]byte(header(ctx, localIdentity)), known) == nil {
 		c.known = known

@@ -51,7 +51,7 @@ func (g *Guard) unary(ctx context.Context, credentials Credentials, request any,
 	return c.shown(m, request, response), err
 }
 
-// begin identifies the caller. The context has it for the handler, and for other nodes that the handler asks.
+// begin identifies the caller. The returned context carries the identity to the handler, and to other nodes that the handler calls.
 func (g *Guard) begin(ctx context.Context, credentials Credentials, name string) (context.Context, *caller, method, error) {
 	m, ok := methods[name]
 	if !ok {
@@ -71,8 +71,8 @@ func (g *Guard) begin(ctx context.Context, credentials Credentials, name string)
 	return metadata.AppendToOutgoingContext(context.WithValue(ctx, callerKey{}, c), callerHeader, string(told)), c, m, nil
 }
 
-// awaitRules waits until this node can judge a call. One that has just started may not know the rules, or that there are any.
-// What changes something is judged by all rules that were committed before it.
+// awaitRules waits until this node can authorize a call. A node that has just started may not know the rules, or that there are
+// any. A call that changes something is authorized against all rules committed before it.
 func (g *Guard) awaitRules(ctx context.Context, name string, m method) *holdfastv1.Error {
 	for attempt := 0; !g.caughtUp() && m.alone != always; attempt++ {
 		switch e := g.node.NotMember(); {
@@ -108,7 +108,7 @@ type forwarded struct {
 	Name      string   `json:"name"`
 	Groups    []string `json:"groups,omitempty"`
 	Anonymous bool     `json:"anonymous,omitempty"`
-	// Administers: by the configuration of the node that was called.
+	// Administers is set if the configuration of the node that was called makes the caller an administrator.
 	Administers bool `json:"administers,omitempty"`
 }
 

@@ -13,30 +13,31 @@ import (
 
 // method says what a call needs.
 type method struct {
-	// role is needed for the job that the request names (jobOf), or for some job if it names none. 0: the caller must only be known.
+	// role is needed for the job that the request names (jobOf), or for some job if it names none. With 0, the caller need only be
+	// authenticated.
 	role Role
-	// more judges what else the request asks for.
+	// more authorizes the other things that the request asks for.
 	more func(ctx context.Context, c *caller, request any) *holdfastv1.Error
-	// audited calls change something, or give the whole state away.
+	// audited is set for calls that change something, or that expose the whole state.
 	audited bool
-	// alone says what a node does that has not caught up since it started.
+	// alone says how a node treats the call if it has not caught up since it started.
 	alone alone
 }
 
-// alone is whether a node answers by the rules that it has on its disk.
+// alone says when a node that has not caught up may use the rules on its disk.
 type alone int
 
 const (
-	// never: the call needs a leader anyway.
+	// never is for calls that need a leader anyway.
 	never alone = iota
-	// withoutLeader: while it knows no leader, from whom it could learn newer ones.
+	// withoutLeader allows the call while the node knows no leader from which it could learn newer rules.
 	withoutLeader
-	// always: the call is about the node itself.
+	// always is for calls about the node itself.
 	always
 )
 
-// methods has every call of the API. One that is missing is refused to everybody. Calls about a snapshot in a directory need their
-// role for the job that made it, which the handler finds out (Require).
+// methods lists every call of the API. A call that is missing here is refused to everybody. Calls about a snapshot in a directory
+// need their role for the job that wrote it, which the handler determines (Require).
 var methods = map[string]method{
 	holdfastv1.JobService_List_FullMethodName:               {role: Look},
 	holdfastv1.JobService_ReadHistory_FullMethodName:        {role: Look},
@@ -67,7 +68,7 @@ var methods = map[string]method{
 	holdfastv1.JobService_Rescale_FullMethodName:            {role: Operate, audited: true},
 
 	holdfastv1.OperatorService_Run_FullMethodName: {role: RunJobs},
-	// What the node does for the stream is judged call by call (Local.DialFor).
+	// Each call that the node makes for the stream is authorized separately (Local.DialFor).
 	simplev1.SimpleService_Run_FullMethodName:       {role: RunJobs},
 	simplev1.DeliveryService_Deliver_FullMethodName: {role: RunJobs},
 
@@ -121,7 +122,7 @@ func jobOf(request any) (job string, named bool) {
 	return "", false
 }
 
-// admit judges a request.
+// admit authorizes a request.
 func (c *caller) admit(ctx context.Context, m method, request any) *holdfastv1.Error {
 	if m.role == 0 {
 		return nil
@@ -133,7 +134,8 @@ func (c *caller) admit(ctx context.Context, m method, request any) *holdfastv1.E
 	return m.more(ctx, c, request)
 }
 
-// submission judges the secrets of a job, and the job that it continues. Whether it takes one over only the log knows (NoTakeOver).
+// submission authorizes a job's use of secrets, and of the job that it continues. Only the log knows whether it takes a job over
+// (NoTakeOver).
 func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	r := request.(*holdfastv1.SubmitRequest)
 	name := r.GetSpec().GetName()
@@ -149,7 +151,7 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 		return nil
 	}
 	from, known, e := c.guard.find(ctx, r.Restore.Job)
-	if e != nil || !known && jobID.MatchString(from) { // what is gone matters only if there is no job to join
+	if e != nil || !known && jobID.MatchString(from) { // a forgotten job matters only if there is no job to join
 		return e
 	}
 	return RequireRestore(ctx, name, from, r.Restore.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK)
@@ -164,7 +166,7 @@ func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfast
 	return Require(ctx, Operate, from)
 }
 
-// redirection judges who chooses the brokers of a sink: they get its output, as a program does.
+// redirection authorizes a change of a sink's brokers. They receive the job's output, just as its program does.
 func redirection(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	return c.require(ctx, need{role: RunJobs, job: request.(*holdfastv1.RedirectSinkRequest).Job, byID: true})
 }

@@ -28,7 +28,7 @@ import (
 type OIDC struct {
 	Issuer, ClientID, ClientSecret string
 	Scopes                         []string
-	// Client reaches the issuer, with the authorities of access.oidc.ca-file.
+	// Client is the HTTP client for the issuer. It trusts the CAs of access.oidc.ca-file.
 	Client *http.Client
 }
 
@@ -38,25 +38,26 @@ const OIDCPrefix = "oidc:"
 const (
 	// issuerTimeout bounds one request to the issuer.
 	issuerTimeout = 4 * time.Second
-	// fetchPause is the least time between two fetches of the keys: anybody can send a token with an unknown one.
+	// fetchPause is the minimum time between two fetches of the keys, because anybody can send a token with an unknown key.
 	fetchPause = time.Second
-	// keysLast is how long a key stays valid that the issuer has withdrawn.
+	// keysLast is how long a key stays valid after the issuer has withdrawn it.
 	keysLast = 10 * time.Minute
 	// maxKeysBytes bounds the issuer's set of keys.
 	maxKeysBytes = 1 << 20
 )
 
-// algorithms are those with a public key.
+// algorithms lists the accepted signature algorithms, all of which use public keys.
 var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA}
 
-// issuer verifies tokens. It is first asked when one comes, so that a node starts without it. The library's own set of
-// keys is not used: it asks the issuer at every bad signature, keeps withdrawn keys, and does not tell an outage from a forgery.
+// issuer verifies tokens. It first contacts the issuer when a token arrives, so that a node can start while the issuer is down. It
+// does not use the library's key set, which asks the issuer after every bad signature, keeps withdrawn keys, and cannot distinguish
+// an outage from a forgery.
 type issuer struct {
 	cfg    config.OIDC
 	client *http.Client
 	keys   atomic.Pointer[oidc.StaticKeySet]
 
-	// turn is held by who fetches, and guards the rest.
+	// turn is held by the goroutine that fetches, and guards the remaining fields.
 	turn    chan struct{}
 	tried   time.Time
 	problem error
@@ -80,7 +81,7 @@ func newIssuer(cfg config.OIDC) (*issuer, error) {
 	return &issuer{cfg: cfg, client: &http.Client{Transport: transport, Timeout: issuerTimeout}, turn: make(chan struct{}, 1)}, nil
 }
 
-// refresh makes sure that the keys were fetched after this call began. After an error those from before stay.
+// refresh makes sure that the keys were fetched after this call began. After an error, the previous keys stay.
 func (i *issuer) refresh(ctx context.Context) error {
 	asked := time.Now()
 	select {
@@ -150,12 +151,12 @@ func (i *issuer) keepFresh(ctx context.Context) {
 			return
 		}
 		if i.keys.Load() != nil {
-			_ = i.refresh(ctx) // the keys from before stay; a token with another one is told why
+			_ = i.refresh(ctx) // the previous keys stay; a token with another key gets the reason
 		}
 	}
 }
 
-// signature verifies one, and keeps why it could not: the library passes on only the text of an error.
+// signature verifies a signature and keeps the error, because the library passes on only an error's text.
 type signature struct {
 	issuer *issuer
 	outage error

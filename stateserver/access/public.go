@@ -6,8 +6,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// publicFields lists, for each message, the texts and bytes that a caller without the role read-state sees. List a field only if
-// no key and no value of a record or of state can ever be in it, also not quoted in a sentence. Numbers are always shown.
+// publicFields lists, for each message, the string and bytes fields that a caller without the role read-state may see. List a field
+// only if it can never contain a key or a value of a record or of state, not even quoted in a sentence. Numbers are always shown.
 var publicFields = map[protoreflect.Name]string{
 	// The specification of a job.
 	"JobSpec":                 "name",
@@ -70,7 +70,8 @@ var publicFields = map[protoreflect.Name]string{
 	"SeekSplit":                 "topic",
 }
 
-// publicReasons are those whose text is about processes, topics, files or sizes. The text of any other reason is hidden.
+// publicReasons lists the reasons whose messages concern only processes, topics, files or sizes. The message of any other reason is
+// hidden.
 var publicReasons = []holdfastv1.ErrorReason{
 	holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
 	holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED,
@@ -87,5 +88,5 @@ var publicReasons = []holdfastv1.ErrorReason{
 	holdfastv1.ErrorReason_ERROR_REASON_SAVEPOINT_FAILED,
 }
 
-// publicDetails are the names in the metadata of an error that say where or how much, and never what.
+// publicDetails lists the metadata keys of an error that give a location or an amount, never content.
 var publicDetails = []string{"stopped", "checkpoint", "sink", "topic", "partition", "offset", "bytes", "limit", "job_id", "generation", "release", "node", "subject", "resource", "used"}

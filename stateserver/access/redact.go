@@ -17,7 +17,8 @@ import (
 // hiddenText takes the place of a text that may quote keys or values.
 const hiddenText = "the text is hidden because it may quote keys or values; the role read-state for this job shows it"
 
-// shown returns an answer without what the caller may not see. It never changes the answer, which other callers may share.
+// shown returns a response without the fields that the caller may not see. It never changes the original, which other callers may
+// share.
 func (c *caller) shown(m method, request, response any) any {
 	answer, ok := response.(proto.Message)
 	if !ok || m.role != Look && m.role != Operate || !answer.ProtoReflect().IsValid() {
@@ -73,9 +74,9 @@ func redacted[M proto.Message](m M) M {
 	return m
 }
 
-// redact clears every text and all bytes that publicFields does not list, so a new field is hidden until somebody has judged it.
+// redact clears every string and bytes field that publicFields does not list, so a new field is hidden until it is added there.
 func redact(m protoreflect.Message) {
-	m.SetUnknown(nil) // a newer leader may have sent fields that this node cannot judge
+	m.SetUnknown(nil) // a newer leader may have sent fields that this node cannot classify
 	public := strings.Fields(publicFields[m.Descriptor().Name()])
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
@@ -113,8 +114,8 @@ func holdsText(f protoreflect.FieldDescriptor) bool {
 	return f.IsMap() || f.Kind() == protoreflect.StringKind || f.Kind() == protoreflect.BytesKind
 }
 
-// redactError keeps the reason of an error, and of its text and details only what cannot quote a record. within is the message that
-// has the error.
+// redactError keeps the reason of an error, and only those parts of its message and details that cannot quote a record. within is
+// the message that contains the error.
 func redactError(e *holdfastv1.Error, within proto.Message) {
 	public := slices.Contains(publicReasons, e.Reason)
 	switch w := within.(type) {

@@ -58,7 +58,7 @@ func (s *service) GetRules(ctx context.Context, _ *holdfastv1.GetRulesRequest) (
 	return &holdfastv1.GetRulesResponse{Rules: r, NodeGrants: s.g.administrators}, nil
 }
 
-// committed returns the newest rules, for a caller who administers by them.
+// committed returns the newest rules, if they make the caller an administrator.
 func (s *service) committed(ctx context.Context) (*holdfastv1.Rules, *holdfastv1.Error) {
 	if e := s.g.catchUp(ctx); e != nil {
 		return nil, e
@@ -86,7 +86,7 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 		return nil, failure.Status(e)
 	}
 	c := callerOf(ctx)
-	if next.Revision != before.Revision { // a later one would be rules that the caller was not judged by
+	if next.Revision != before.Revision { // the caller was not authorized against any later revision
 		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED,
 			fmt.Sprintf("the request replaces revision %d of the rules, but the cluster has revision %d; read them again", next.Revision, before.Revision))
 		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
@@ -121,7 +121,7 @@ func (s *service) checkVersion(ctx context.Context, r *holdfastv1.Rules) *holdfa
 		fmt.Sprintf("these rules need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", needed, v))
 }
 
-// locksOut says why rules are refused that are valid, "" if they are not.
+// locksOut returns why valid rules are refused because they would lock users out, or "".
 func (s *service) locksOut(id Identity, before, next *holdfastv1.Rules, force bool) string {
 	switch {
 	case !s.g.restricts(next) && !rules.Empty(before) && !force:

@@ -17,7 +17,8 @@ import (
 // reviewEvery is how long a stream may outlive the rule or the token that allowed it.
 const reviewEvery = 500 * time.Millisecond
 
-// stream is judged by its first message, and again whenever rules or tokens change. Later messages cost one atomic load.
+// stream is a stream that is authorized by its first message, and again whenever rules or tokens change. Later messages cost one
+// atomic load.
 type stream struct {
 	grpc.ServerStream
 	caller *caller
@@ -25,7 +26,7 @@ type stream struct {
 	method method
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// first is that message, once it has come. refusal ends the stream.
+	// first is the first message, once it has arrived. refusal ends the stream.
 	first   atomic.Pointer[any]
 	refusal atomic.Pointer[holdfastv1.Error]
 	// answer is the last message of a stream that is audited.
@@ -92,8 +93,8 @@ func (s *stream) end(e *holdfastv1.Error) {
 	s.cancel(failure.Status(e))
 }
 
-// review returns why a stream must end, nil if it need not. An operator's stream outlives the expiry of its token, as it does that of
-// a certificate: tokens of workloads last minutes, and the end of a stream is that of its attempt.
+// review returns why a stream must end, or nil. A worker's stream outlives the expiry of its token, as it does that of a
+// certificate, because workload tokens last only minutes and ending the stream would end its attempt.
 func (s *stream) review(changed bool) *holdfastv1.Error {
 	c := s.caller
 	c.mu.Lock()
@@ -126,7 +127,7 @@ func (s *stream) review(changed bool) *holdfastv1.Error {
 	return nil
 }
 
-// openStreams are those that clients have on this node.
+// openStreams holds the streams that clients have open on this node.
 type openStreams struct {
 	mu  sync.Mutex
 	all map[*stream]struct{}
@@ -174,8 +175,8 @@ func (g *Guard) Run(ctx context.Context) {
 	})
 }
 
-// keepOnDisk takes a snapshot of the log when the rules have changed. A node that starts has its snapshot at once, and later entries only
-// from a leader: without one it would judge by older rules, or by none.
+// keepOnDisk takes a log snapshot when the rules have changed. A starting node has its snapshot at once, but applies later entries
+// only once there is a leader. Without this, it could authorize calls by older rules, or by none.
 func (g *Guard) keepOnDisk(ctx context.Context) {
 	var saved uint64
 	var last error

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
 )
 
-// tokenFile is the file of tokens as it was when it was last valid.
+// tokenFile holds the last valid content of the token file.
 type tokenFile struct {
 	path string
 	log  *slog.Logger
@@ -18,9 +18,9 @@ type tokenFile struct {
 	mu      sync.Mutex
 	content []byte
 	byHash  map[string]tokens.Entry
-	// changes counts the contents that were taken.
+	// changes counts how often new content was loaded.
 	changes uint64
-	// problem is what was last said of the file.
+	// problem is the last problem that was logged about the file.
 	problem string
 }
 
@@ -33,7 +33,7 @@ func openTokenFile(path string, log *slog.Logger) (*tokenFile, error) {
 	return f, f.read()
 }
 
-// read takes the file if it has changed. The caller holds mu.
+// read loads the file if it has changed. The caller holds mu.
 func (f *tokenFile) read() error {
 	content, err := os.ReadFile(f.path)
 	if err != nil {
@@ -71,8 +71,8 @@ func (f *tokenFile) refresh() uint64 {
 	return f.changes
 }
 
-// find looks a token up by its hash, so that the time it takes says nothing about tokens. One that is unknown may
-// have been added a moment ago.
+// find looks a token up by its hash, so that its timing reveals nothing about tokens. It rereads the file for an unknown token,
+// which may have just been added.
 func (f *tokenFile) find(token string) (tokens.Entry, bool) {
 	if f == nil {
 		return tokens.Entry{}, false

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Agents are members without a vote that come and go by themselves: they ask to be members when they start, say so when
-// they end, and are removed when nothing is heard of them.
+// Agents are non-voting members that manage their own membership. They join when they start, leave when they stop, and are removed
+// when they stay silent.
 
 // AddAgent makes an agent a member, on the leader.
 func (s *Services) AddAgent(ctx context.Context, r *internalv1.JoinRequest) error {
@@ -48,7 +48,7 @@ func (s *Services) RemoveAgent(ctx context.Context, id string) error {
 	return nil
 }
 
-// getsVote reports whether a member without a vote was added to get one: it has registered as no agent.
+// getsVote reports whether a non-voting member is waiting to become a voter, because it has registered and is not an agent.
 func (s *Services) getsVote(id string) (yes bool) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		n := view.NodeOf(id)
@@ -57,7 +57,7 @@ func (s *Services) getsVote(id string) (yes bool) {
 	return yes
 }
 
-// removeSilent removes the agents of which nothing was heard for too long.
+// removeSilent removes the agents that have been silent for too long.
 func (s *Services) removeSilent(ctx context.Context) {
 	var agents []string
 	for _, m := range s.node.Members() {

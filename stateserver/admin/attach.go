@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Attach implements holdfastv1.JobService. It changes nothing: a program is attached by its streams. A new version of the job
-// takes over once it has streams of all its programs, so these serve both.
+// Attach implements holdfastv1.JobService. It changes nothing, because a program attaches by opening streams. A new version of the
+// job takes over only once it has streams from all its programs, so attached programs serve both generations.
 func (j *jobService) Attach(_ context.Context, r *holdfastv1.AttachRequest) (*holdfastv1.AttachResponse, error) {
 	if len(r.Operators) == 0 || len(r.Operators) > coordinator.MaxOperators {
 		return nil, failure.InvalidRequest("operators", fmt.Sprintf("a program must attach to between 1 and %d operators of a job, got %d", coordinator.MaxOperators, len(r.Operators)))
@@ -61,7 +61,7 @@ func attach(out *holdfastv1.AttachResponse, job *holdfastv1.JobDescription, oper
 	return nil
 }
 
-// ownStreams counts the subtasks of a job that the program runs which submitted it.
+// ownStreams counts the subtasks of a job that the submitting program runs itself.
 func ownStreams(job *holdfastv1.JobDescription) (n uint32) {
 	elsewhere := map[string]bool{}
 	for _, o := range job.GetSpec().GetOperators() {

@@ -14,8 +14,8 @@ import (
 // snapshotPart is how much of a snapshot goes into one message.
 const snapshotPart = 256 << 10
 
-// SaveSnapshot implements holdfastv1.ClusterService. Any node has the whole
-// state; unless it may be stale, the leader is asked how far it must be.
+// SaveSnapshot implements holdfastv1.ClusterService. Any node has the whole state. Unless a stale snapshot is allowed, the node
+// first catches up with the leader.
 func (c *clusterService) SaveSnapshot(r *holdfastv1.SaveSnapshotRequest, stream holdfastv1.ClusterService_SaveSnapshotServer) error {
 	ctx := stream.Context()
 	if e := c.s.node.NotMember(); e != nil {

@@ -20,7 +20,7 @@ import (
 // replicaWait bounds the wait for the hash of one replica.
 const replicaWait = 10 * time.Second
 
-// clusterService tells about the nodes.
+// clusterService describes and administers the nodes.
 type clusterService struct {
 	holdfastv1.UnimplementedClusterServiceServer
 	s *Services

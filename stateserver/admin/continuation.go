@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// continued returns what a job begins from that continues another one of this cluster. The log has all of it; here the other one
-// is found by its name, and its states must fit the specification. was are its operators.
+// continued returns the restore point of a job that continues another job of this cluster. It finds the other job by name, and
+// checks that its states fit the specification; the log holds everything else. was lists the other job's operators.
 func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
@@ -36,7 +36,7 @@ func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.Jo
 	}
 	s.inheritKeyGroups(spec, submitted, snapshots.OfJob(has[0], nil))
 	for i, snap := range has {
-		// What the other job has left behind of its own origin nobody misses.
+		// State that the other job had already dropped from its own restore point need not be restored.
 		allow := from.AllowNonRestoredState || i > 0
 		if e := snapshots.OfJob(snap, nil).CheckFits(spec, allow, s.node.ClusterVersion()); e != nil {
 			e.Message = "the job cannot continue job " + coordinator.Quote(snap.JobName) + " (" + id + "): " + e.Message
@@ -48,7 +48,7 @@ func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.Jo
 	}}, has[0].Spec.Operators, nil
 }
 
-// withKeyTypes returns the specification of a job, with the types that its keys have had where it does not say them.
+// withKeyTypes returns a job's specification with the observed key types filled in where it declares none.
 func (s *Services) withKeyTypes(d *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	spec := proto.CloneOf(d.GetSpec())
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -75,7 +75,7 @@ func (s *Services) catchUp(ctx context.Context) *holdfastv1.Error {
 	return nil
 }
 
-// fitsLast refuses a submission that would continue the last job of its name, and cannot with what that has.
+// fitsLast refuses a submission that would continue the last job of its name but cannot use that job's state.
 func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *holdfastv1.JobDescription) *holdfastv1.Error {
 	if last == nil {
 		return nil
@@ -149,7 +149,7 @@ func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 	return false
 }
 
-// keptUntil returns when the state of a job goes that has ended, 0 if it has none.
+// keptUntil returns when the kept state of an ended job is dropped, or 0 if it has none.
 func (s *Services) keptUntil(job string) (ms int64) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		if ended, kept := view.KeptState(job); kept && s.cfg.KeepState > 0 {

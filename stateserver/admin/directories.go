@@ -20,10 +20,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Directories are tried out when a job is submitted, so that a wrong one is told to
-// whoever can fix it, and not to a checkpoint in the night.
+// Directories are tested when a job is submitted, so that the submitter learns of a wrong one at once, instead of a checkpoint
+// failing later.
 
-// The bounds of trying a directory, and of the answer of another node.
+// The timeouts for testing a directory, and for another node's answer.
 const (
 	probeWait = 5 * time.Second
 	askWait   = time.Second
@@ -45,10 +45,8 @@ func (s *Services) checkDirectories(urls ...string) *holdfastv1.Error {
 	return nil
 }
 
-// tryDirectory tries the checkpoint directory of a job that is not there yet: this
-// node writes and reads a file, and every other node that answers must see it. A
-// storage that does not answer keeps no job from its work: it may be back for the
-// first checkpoint.
+// tryDirectory tests the checkpoint directory of a new job: this node writes and reads a file, and every other node that answers
+// must see it. An unresponsive storage does not block the job, since it may be back for the first checkpoint.
 func (s *Services) tryDirectory(ctx context.Context, spec *holdfastv1.JobSpec) *holdfastv1.Error {
 	url := spec.Checkpoint.GetDirectory()
 	if url == "" {
@@ -99,7 +97,7 @@ func (s *Services) askDirectories(ctx context.Context, url, mark string) *holdfa
 	return nil
 }
 
-// goesOn reports whether a job of this name is there to be joined.
+// goesOn reports whether a live job with this name exists.
 func (s *Services) goesOn(name string) (there bool) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		id, e := view.JobID(name)
@@ -109,8 +107,7 @@ func (s *Services) goesOn(name string) (there bool) {
 	return there
 }
 
-// askDirectory asks another node. One that does not answer is left out: it may be down
-// for long, and the job need not wait for it.
+// askDirectory asks another node to look for the file. A node that does not answer is skipped, because it may be down for long.
 func (s *Services) askDirectory(ctx context.Context, node, url, mark string) *holdfastv1.Error {
 	client, err := s.node.Peer(node)
 	if err != nil {
@@ -131,7 +128,7 @@ func (s *Services) askDirectory(ctx context.Context, node, url, mark string) *ho
 	return s.unusable(" on node "+cmp.Or(r.NodeName, node), url, r.Problem, !r.Transient)
 }
 
-// unusable returns the answer to who submits a job with a directory that will not do.
+// unusable returns the error for a submission with an unusable directory.
 func (s *Services) unusable(where, url, problem string, forGood bool) *holdfastv1.Error {
 	if !forGood {
 		s.log.Warn("a checkpoint directory does not answer"+where, "path", url, "err", problem)

@@ -1,3 +1,2 @@
-// Package admin answers people and their tools: the services for jobs, savepoints, state and the cluster with its
-// members.
+// Package admin implements the services for users and their tools: jobs, savepoints, state, and the cluster with its members.
 package admin

@@ -22,11 +22,11 @@ import (
 // maxRelease bounds SubmitRequest.release.
 const maxRelease = 128
 
-// maxCompared is how often a submission is compared with a job that is another one when the log judges it.
+// maxCompared is how often a submission is compared again because the job changed before the log applied it.
 const maxCompared = 5
 
-// submitVersion proposes a submission, with what the log has to know if it is a new version of a job that is alive: how it
-// differs from that, and whether it can continue with what that has.
+// submitVersion proposes a submission. In case it is a new version of a live job, it adds how the two differ, and whether the new
+// version can continue from that job's state.
 func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob, r *holdfastv1.SubmitRequest) (*internalv1.CommandResult, error) {
 	command := &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
 	if !feature.TakeOver.EnabledAt(c.SpecVersion) {
@@ -81,14 +81,14 @@ func (j *jobService) Rollback(ctx context.Context, r *holdfastv1.RollbackRequest
 	return out, nil
 }
 
-// checkRollback refuses to let an earlier program continue with state that it cannot read. States that it never had stay with
-// the generation that has them.
+// checkRollback refuses a rollback to a program that cannot read the current state. States that the program never had stay with the
+// generation that owns them.
 func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescription, r *holdfastv1.RollbackRequest) *holdfastv1.Error {
 	if r.FromTakeOver {
 		return nil
 	}
 	for _, g := range cur.Generations {
-		before := r.Generation == 0 && g.Number+1 == cur.Summary.Generation // the log judges what is not found here
+		before := r.Generation == 0 && g.Number+1 == cur.Summary.Generation // the log reports a generation that is not found here
 		if !before && g.Number != r.Generation {
 			continue
 		}

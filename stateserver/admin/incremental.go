@@ -14,7 +14,7 @@ import (
 // when they reconnect after an upgrade of the nodes or of the client library.
 func incrementalByDefault(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
 	if !view.Has(feature.IncrementalFiles) {
-		return false // as nodes of the release before decide
+		return false // nodes of the previous release decide the same
 	}
 	backend := spec.GetStateBackend().GetName()
 	if backend == coordinator.MemoryBackend || spec.Checkpoint.IntervalMs == 0 || spec.Checkpoint.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {

@@ -144,7 +144,7 @@ func (j *jobService) inspect(ctx context.Context, d *holdfastv1.JobDescription, 
 	return all, silent
 }
 
-// newest sorts entries by their time, and returns the last ones.
+// newest sorts entries by time, and returns the last limit of them.
 func newest[E interface{ GetTimeMs() int64 }](entries []E, limit uint32) []E {
 	slices.SortStableFunc(entries, func(a, b E) int { return cmp.Compare(a.GetTimeMs(), b.GetTimeMs()) })
 	return entries[max(len(entries)-int(limit), 0):]

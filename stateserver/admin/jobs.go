@@ -31,20 +31,19 @@ import (
 // own.
 const proposalWait = 30 * time.Second
 
-// jobService answers the administration of jobs.
+// jobService implements the administration of jobs.
 type jobService struct {
 	holdfastv1.UnimplementedJobServiceServer
 	s *Services
 }
 
-// propose puts a command before the leader and waits for the log's answer, and
-// until this node shows it.
+// propose sends a command to the leader, and waits for the result and until this node has applied it.
 func (j *jobService) propose(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, error) {
 	r, e := j.decide(ctx, c)
 	return r, failure.Status(e)
 }
 
-// decide is propose with the error as the log gives it.
+// decide is like propose, but returns the log's error unconverted.
 func (j *jobService) decide(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, *holdfastv1.Error) {
 	ctx, cancel := link.WithReserve(ctx, proposalWait)
 	defer cancel()
@@ -58,8 +57,8 @@ func (j *jobService) decide(ctx context.Context, c *internalv1.Command) (*intern
 	return r, nil
 }
 
-// explain adds what differs to the refusal of a job that runs with another specification. The log says only that
-// something does.
+// explain adds the differences to the refusal of a submission whose specification differs from the running job's. The log reports
+// only that they differ.
 func (j *jobService) explain(ctx context.Context, c *internalv1.Command, e *holdfastv1.Error) *holdfastv1.Error {
 	if e.Reason != holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS {
 		return e
@@ -123,7 +122,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	if !j.s.goesOn(spec.Name) { // who joins a job may do so at a node that cannot use its directories
+	if !j.s.goesOn(spec.Name) { // a process that joins a job may use a node that cannot access its directories
 		if e := j.s.checkDirectories(spec.Checkpoint.GetDirectory(), spec.Checkpoint.GetSavepointDirectory()); e != nil {
 			return nil, failure.Status(e)
 		}
@@ -222,7 +221,8 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	return spec, before, e
 }
 
-// ignoredStarts are warnings of a new version that says where a source begins, which the job has read already.
+// ignoredStarts returns a warning for each source for which a new version sets starting offsets, although the job already has
+// positions for it.
 func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 	starts := func(o *holdfastv1.Operator) map[string]string {
 		p := maps.Clone(o.GetSource().GetProperties())
@@ -238,9 +238,9 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 	return warnings
 }
 
-// settlePartitioners lets sinks go on writing as they did: those of the job that runs under the name, else of the snapshot,
-// which has the operators was, else of the last job of the name. While hosts of earlier builds take submissions, too, which
-// would not do the same, nothing is said.
+// settlePartitioners makes sinks keep their previous partitioners. It takes them from the running job of the name, or else from the
+// snapshot's operators in was, or else from the last job of the name. It sets nothing while nodes of earlier builds, which would
+// decide differently, also accept submissions.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
 	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil

@@ -16,8 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// memberErrors is the table from what a change of members can meet to what a
-// person is told: the reason, and the remedy.
+// memberErrors maps the errors of a membership change to the reason and the remedy that the user sees.
 var memberErrors = []struct {
 	err    error
 	reason holdfastv1.ErrorReason
@@ -53,10 +52,10 @@ func memberError(what string, err error, metadata ...string) error {
 	return failure.Status(e)
 }
 
-// plain leaves the package names out of a sentence for a person.
+// plain removes package prefixes from an error message.
 func plain(err error) string { return strings.ReplaceAll(err.Error(), "raftstore: ", "") }
 
-// outcomeOf: only a change that was begun may still come to pass.
+// outcomeOf returns the outcome of a failed membership change. Only a change that was started may still take effect.
 func outcomeOf(err error, r holdfastv1.ErrorReason) holdfastv1.Outcome {
 	if r == holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED && raftstore.Outcome(err) == raftstore.Unknown {
 		return holdfastv1.Outcome_OUTCOME_UNKNOWN
@@ -88,8 +87,7 @@ func (c *clusterService) AddNode(ctx context.Context, r *holdfastv1.AddNodeReque
 	return &holdfastv1.AddNodeResponse{Member: c.memberOf(id)}, nil
 }
 
-// clash tells which member stands in the way of a new one: two of one name could
-// not be told apart, and at one address there is one node.
+// clash returns an error if an existing member has the name or the address of a new one.
 func (c *clusterService) clash(id, name, address string) *holdfastv1.Error {
 	for _, m := range c.s.node.Members() {
 		if m.ID == id {
@@ -127,7 +125,7 @@ func (c *clusterService) RemoveNode(ctx context.Context, r *holdfastv1.RemoveNod
 			fmt.Sprintf("agent %s is running and would join again at once; stop it, and it leaves by itself", m.Name)))
 	}
 	if m.ID == c.s.node.ID() {
-		// Its successor removes it: the one who asked is sent there.
+		// The next leader removes this node, so the caller is redirected there.
 		if err := c.s.transfer(ctx, ""); err != nil {
 			return nil, memberError(what+", which leads: hand over first", err, "node", m.ID)
 		}
@@ -142,8 +140,8 @@ func (c *clusterService) RemoveNode(ctx context.Context, r *holdfastv1.RemoveNod
 	return out, nil
 }
 
-// atRisk refuses a removal after which nothing could be committed, and, unless
-// it is forced, one of a node that is well after which no other could be lost.
+// atRisk refuses a removal that would leave no majority. Unless forced, it also refuses to remove a healthy node if the cluster
+// could then not lose another.
 func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *holdfastv1.Error {
 	why := ""
 	switch {
@@ -161,7 +159,7 @@ func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *hol
 	return refuse(holdfastv1.ErrorReason_ERROR_REASON_QUORUM_AT_RISK, m.ID, fmt.Sprintf("node %s is not removed: %s", m.Name, why))
 }
 
-// refuse returns the answer to a change that was not begun.
+// refuse returns the error for a change that was not started.
 func refuse(r holdfastv1.ErrorReason, node, message string) *holdfastv1.Error {
 	e := coordinator.Failure(r, message, "node", node)
 	e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
@@ -191,19 +189,18 @@ func (c *clusterService) TransferLeadership(ctx context.Context, r *holdfastv1.T
 	return &holdfastv1.TransferLeadershipResponse{Leader: c.memberOf(c.s.node.LeaderID())}, nil
 }
 
-// transferPatience is how long a transfer is tried again: the library gives the
-// other node one election timeout to catch up and to be elected.
+// transferPatience is how long a transfer is retried. The library gives the other node only one election timeout to catch up and be
+// elected.
 const transferPatience = 10 * time.Second
 
-// transfer hands leadership over and waits until this node knows who leads. With
-// a target, leadership that went elsewhere is ErrNotLeader: the one who has it can
-// be asked.
+// transfer hands over leadership, and waits until this node knows the new leader. If leadership went to a node other than target,
+// it returns ErrNotLeader, so that the caller asks that leader.
 func (s *Services) transfer(ctx context.Context, target string) error {
 	end := time.Now().Add(transferPatience)
 	for {
 		err := s.node.TransferLeadership(ctx, target)
 		if !s.node.IsLeader() {
-			break // whatever the library says: somebody else is to lead
+			break // any other leader will do, whatever the library returned
 		}
 		if err != nil && (!errors.Is(err, raftstore.ErrAborted) || time.Now().After(end)) {
 			return err

@@ -46,9 +46,8 @@ func readOperatorState(ctx context.Context, s *snapshots.Reader, d *holdfastv1.O
 	return nil
 }
 
-// operatorEntries implements [backend.Entries] over one operator state of all
-// subtasks: the key group is the index of the subtask, and the key of a list is the
-// place, big endian, so that entries are in the order of their keys.
+// operatorEntries implements [backend.Entries] over one operator state of all subtasks. The key group is the subtask's index. The
+// key of a list element is its index, big endian, so that entries are in key order.
 type operatorEntries struct {
 	contents [][]byte // by subtask
 	isMap    bool
@@ -147,7 +146,7 @@ func (t *stateService) operatorState(ctx context.Context, sel *holdfastv1.StateS
 
 func (r *operatorStateRead) entries() *operatorEntries { return newOperatorEntries(r.all, r.uid, r.d) }
 
-// get answers a Get: of each key the entries of all subtasks that have it.
+// get answers a Get. For each key it returns the entries of all subtasks that have the key.
 func (r *operatorStateRead) get(keys [][]byte) (*holdfastv1.GetResponse, error) {
 	out := &holdfastv1.GetResponse{Type: r.d.Type, StateDescriptor: coordinator.ElementDescriptor(r.d), OperatorState: r.d}
 	byKey := map[string][]*holdfastv1.StateEntry{}

@@ -39,7 +39,7 @@ func (j *jobService) Rescale(ctx context.Context, r *holdfastv1.RescaleRequest) 
 	}
 }
 
-// planRescale finds out what a rescale changes, and whether the job can have it.
+// planRescale works out what a rescale changes, and whether it is possible.
 func (j *jobService) planRescale(r *holdfastv1.RescaleRequest) (c *internalv1.RescaleJob, out *holdfastv1.RescaleResponse, e *holdfastv1.Error) {
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		var id string

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// restore reads the metadata of a snapshot, and checks that a job may begin from it: that every file is there, and
-// that its states fit the specification, which gets the key groups that the program has left open.
+// restore reads the metadata of a snapshot, and checks that a job may start from it: every file must exist, and the states must fit
+// the specification. It fills in the key groups that the program has left open.
 func (s *Services) restore(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	from.Path = strings.TrimSuffix(from.Path, "/"+storage.MetadataName)
 	what := "the job cannot begin from " + from.Path
@@ -90,7 +90,7 @@ func (s *Services) restore(ctx context.Context, spec, submitted *holdfastv1.JobS
 	return out, was, nil
 }
 
-// restoreProgress adds how far an operator of a snapshot had come in time, and what it had counted.
+// restoreProgress adds the event time and the totals of a snapshot's operator to a restore point.
 func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eventTime bool, cluster uint32) {
 	uid := o.GetOperator().GetUid()
 	if at := o.GetWatermarkMs(); at != 0 && eventTime {
@@ -142,7 +142,7 @@ func (s *Services) dispose(ctx context.Context, path string) (uint32, *holdfastv
 	if m.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		owner = m.JobId
 	}
-	// Who needs it is judged by a state that has everything that is committed.
+	// Catch up first, so that the check sees every job that may need the snapshot.
 	e := s.catchUp(ctx)
 	if e != nil {
 		return 0, e

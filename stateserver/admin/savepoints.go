@@ -16,9 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// readRestore reads what a job is to begin from. If it cannot be read a job of the
-// name may be joined all the same, but none is made: what is returned then lacks
-// the hash, without which the log refuses it.
+// readRestore reads the snapshot that a job is to start from. If that fails, the submission may still join an existing job, but
+// must not create one. The result then lacks the hash, without which the log refuses to create a job.
 func (j *jobService) readRestore(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if from == nil {
 		return nil, nil, nil
@@ -49,7 +48,7 @@ func (j *jobService) readRestore(ctx context.Context, spec, submitted *holdfastv
 	return r, was, nil
 }
 
-// operationID names what a checkpoint that somebody asked for is known by.
+// operationID returns the id of the operation for a requested checkpoint.
 func operationID(job string, checkpoint uint64) string {
 	return fmt.Sprintf("%s/chk-%d", job, checkpoint)
 }
@@ -121,7 +120,8 @@ func (j *jobService) beginSavepoint(ctx context.Context, job string, c *internal
 	}
 }
 
-// begunSavepoint answers who asked for a savepoint at a time: one of an older checkpoint has its age.
+// begunSavepoint builds the response to a savepoint request made at askedMs. If the savepoint uses an older checkpoint, the
+// response has its age.
 func (j *jobService) begunSavepoint(job string, n uint64, askedMs int64) *holdfastv1.TriggerSavepointResponse {
 	out := &holdfastv1.TriggerSavepointResponse{OperationId: operationID(job, n), CheckpointId: n}
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// findWait is how long a process may ask the outside where its source continues.
+// findWait is how long a process may take to look up the offsets at which its source continues.
 const findWait = 15 * time.Second
 
 // Seek implements holdfastv1.JobService.
@@ -61,7 +61,7 @@ func (j *jobService) Seek(ctx context.Context, r *holdfastv1.SeekRequest) (*hold
 	}
 }
 
-// sought waits until the source is moved: the checkpoint with which the job stops for that is complete.
+// sought waits until the source is moved, that is, until the checkpoint at which the job pauses has completed.
 func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, changes <-chan struct{}, from, to []*holdfastv1.Position) (*holdfastv1.SeekResponse, error) {
 	if checkpoint == 0 {
 		return &holdfastv1.SeekResponse{Splits: soughtSplits(from, to)}, nil
@@ -89,7 +89,7 @@ func (j *jobService) positionsOf(job, uid string) (from []*holdfastv1.Position, 
 	return from, checkpoint
 }
 
-// soughtSplits tells from where to where each split moves; from is -1 for one that was not read yet.
+// soughtSplits returns the old and the new offset of each split. The old offset is -1 for a split that has not been read yet.
 func soughtSplits(from, to []*holdfastv1.Position) (out []*holdfastv1.SeekSplit) {
 	for _, p := range to {
 		s := &holdfastv1.SeekSplit{Topic: p.Topic, Partition: p.Partition, From: -1, To: p.NextOffset}
@@ -103,7 +103,7 @@ func soughtSplits(from, to []*holdfastv1.Position) (out []*holdfastv1.SeekSplit)
 	return out
 }
 
-// findOffsets asks a process of the job, wherever its stream is. Offsets as numbers do without one.
+// findOffsets asks a process of the job, on whichever node it is connected. Numeric offsets need no process.
 func (j *jobService) findOffsets(ctx context.Context, job string, r *holdfastv1.SeekRequest) ([]*holdfastv1.Position, error) {
 	ask := &internalv1.FindOffsetsRequest{JobId: job, OperatorUid: r.Source, To: r.To}
 	asked, cancel := context.WithTimeout(ctx, findWait)

@@ -29,36 +29,36 @@ type Config struct {
 	// Connectors validate sinks, and Publishers read their waiting output.
 	Connectors *connector.Table
 	Publishers *output.Publishers
-	// Limits are those that operators are told.
+	// Limits holds the limits that are announced to workers.
 	Limits *holdfastv1.Limits
-	// MetricsAddress is told to who asks for it; empty: there is none.
+	// MetricsAddress is the address of this node's metrics, or empty.
 	MetricsAddress string
-	// StandbySlots counts the slots that wait for a job, where this node leads.
+	// StandbySlots counts the free slots of a job. It works only on the leader.
 	StandbySlots func(m *coordinator.View, job string) int
-	// Missing says what a job waits for that its programs have to bring, where this node leads.
+	// Missing says what a job needs from its programs before it can run. It works only on the leader.
 	Missing func(m *coordinator.View, job string) string
-	// ShortOf counts the slots that the processes of a job lack for other overrides of its parallelism, and those that it needs,
-	// where this node leads.
+	// ShortOf returns how many slots a job's processes lack for the given parallelism overrides, and how many the job needs. It
+	// works only on the leader.
 	ShortOf func(m *coordinator.View, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
-	// DescribeFlow adds the flow through its subtasks to the description of a job, where this node leads.
+	// DescribeFlow adds the throughput of subtasks to the description of a job. It works only on the leader.
 	DescribeFlow func(m *coordinator.View, d *holdfastv1.JobDescription)
 	// History has the last hour of each job.
 	History *history.Store
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
-	// KeepState is how long the state of a job can be had that was ended, or has failed.
+	// KeepState is how long the state of a cancelled or failed job is kept.
 	KeepState time.Duration
 	// FindOffsets asks a process whose stream is on this node where a source continues.
 	FindOffsets func(ctx context.Context, r *internalv1.FindOffsetsRequest) (*internalv1.FindOffsetsResponse, error)
 	// Inspect returns what programs have reported to this node.
 	Inspect func(ctx context.Context, r *internalv1.InspectRequest) *internalv1.InspectResponse
-	// SilentAgents returns those of which nothing was heard for too long, where this node leads.
+	// SilentAgents returns the agents that have been silent for too long. It works only on the leader.
 	SilentAgents func(members []string) []string
-	// Silence is since when nothing was heard of an agent, where this node leads.
+	// Silence returns how long an agent has been silent. It works only on the leader.
 	Silence func(id string) time.Duration
-	// ListBackups tells of the schedule of backups, where this node leads.
+	// ListBackups describes the scheduled backups. It works only on the leader.
 	ListBackups func(ctx context.Context) *holdfastv1.ListBackupsResponse
-	// ProcessExited takes the report that a process of operators is gone.
+	// ProcessExited records that a worker process has exited.
 	ProcessExited func(id string)
 	Logger        *slog.Logger
 }

@@ -79,7 +79,7 @@ func (j *jobService) DiscardOutput(ctx context.Context, r *holdfastv1.DiscardOut
 	return &holdfastv1.DiscardOutputResponse{}, nil
 }
 
-// asked returns the job that a call is about, and the id by which it is applied once.
+// asked returns the job that a call is about, and the request id that makes the call idempotent.
 func (j *jobService) asked(ctx context.Context, job, given string) (id, request string, err error) {
 	if request, err = requestID(given); err != nil {
 		return "", "", err
@@ -88,7 +88,7 @@ func (j *jobService) asked(ctx context.Context, job, given string) (id, request 
 	return id, request, err
 }
 
-// sinkSpec returns what a sink has now, as far as the log is committed.
+// sinkSpec returns the current specification of a sink, after catching up with the log.
 func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfastv1.SinkSpec, err error) {
 	index, err := j.s.node.ReadIndex(ctx)
 	if err == nil {

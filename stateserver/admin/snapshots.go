@@ -39,7 +39,7 @@ func (t *stateService) DescribeSnapshot(ctx context.Context, r *holdfastv1.Descr
 	return &holdfastv1.DescribeSnapshotResponse{Snapshot: d}, nil
 }
 
-// open opens the snapshot that somebody names, who needs a role for the job that made it.
+// open opens the named snapshot. The caller needs the role for the job that wrote it.
 func (t *stateService) open(ctx context.Context, path string, role access.Role) (*snapshots.Reader, error) {
 	path = strings.TrimSuffix(path, "/"+storage.MetadataName)
 	url, e := jobspec.Directory(path)
@@ -139,11 +139,11 @@ func sendEntries(es backend.Entries, r *holdfastv1.ReadSnapshotRequest, m *holdf
 	return send(m)
 }
 
-// wholeValues puts values together that are in pieces, one behind the other.
+// wholeValues joins values that are stored in consecutive pieces.
 type wholeValues struct {
 	backend.Entries
 	entry backend.Entry
-	ahead bool // the entry of Entries is still to be given
+	ahead bool // the current entry of Entries has not been returned yet
 }
 
 // Next implements [backend.Entries].
@@ -204,8 +204,8 @@ func (t *stateService) VerifySnapshot(r *holdfastv1.VerifySnapshotRequest, out g
 	}}})
 }
 
-// subsumed tells that a checkpoint of a job of this cluster is one whose files may be deleted by
-// now: then it is no fault that some are missing. nil: they are to be there, or nobody knows.
+// subsumed returns an error if a snapshot is a checkpoint of this cluster that has been subsumed, so that missing files are no
+// fault. It returns nil if the files should exist, or if that is unknown.
 func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMetadata) (e *holdfastv1.Error) {
 	if m.Kind != holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		return nil
@@ -226,7 +226,7 @@ func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMet
 	return e
 }
 
-// faults are those of package metadata.
+// faults maps the faults of package metadata to those of the API.
 var faults = map[metadata.Fault]holdfastv1.SnapshotFault{
 	metadata.Missing:   holdfastv1.SnapshotFault_SNAPSHOT_FAULT_MISSING,
 	metadata.Truncated: holdfastv1.SnapshotFault_SNAPSHOT_FAULT_TRUNCATED,

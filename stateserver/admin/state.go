@@ -191,7 +191,7 @@ func appendRow(out *holdfastv1.ScanResponse, row *internalv1.StateRow, keysOnly 
 	}
 }
 
-// repeats reports whether the newest entry has this key, too: a large list or map comes in parts.
+// repeats reports whether the last entry has the same key, as happens when a large list or map comes in parts.
 func repeats(entries []*holdfastv1.StateEntry, key []byte) bool {
 	n := len(entries)
 	return n > 0 && bytes.Equal(entries[n-1].Key, key)

@@ -52,7 +52,7 @@ func (t *stateService) WriteSnapshot(in grpc.ClientStreamingServer[holdfastv1.Wr
 	return in.SendAndClose(&holdfastv1.WriteSnapshotResponse{Path: url})
 }
 
-// beginDraft opens what a savepoint is made of. done lets go of it.
+// beginDraft opens the draft of a savepoint and its base. done releases them.
 func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapshot) (d *snapshots.Draft, done func(), err error) {
 	url, e := jobspec.Directory(b.Directory)
 	if e == nil {
@@ -100,8 +100,8 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 	}, nil
 }
 
-// mayWrite judges who writes a savepoint, which belongs to the job whose name it bears. With another name than its base it
-// would hand the sinks of that job to the new one.
+// mayWrite authorizes writing a savepoint, which belongs to the job whose name it bears. A name that differs from its base's would
+// hand that job's sinks to the new job.
 func mayWrite(ctx context.Context, job string, base *snapshots.Reader) *holdfastv1.Error {
 	if base != nil {
 		m := base.Metadata()
@@ -133,7 +133,7 @@ func addToDraft(d *snapshots.Draft, m *holdfastv1.WriteSnapshotRequest) error {
 	return nil
 }
 
-// notWritten tells what the program did wrong from what the storage did.
+// notWritten converts an error to a status, distinguishing the program's mistakes from failures of the storage.
 func notWritten(err error) error {
 	if errors.Is(err, snapshots.ErrEntry) {
 		return failure.InvalidRequest("entries", err.Error())
@@ -141,7 +141,7 @@ func notWritten(err error) error {
 	return failure.Status(failure.FromStorage("the savepoint cannot be written", err))
 }
 
-// checkDeclared judges what a reader takes a state for, as a restore would.
+// checkDeclared checks the reader's declaration of a state, as a restore would.
 func checkDeclared(r *holdfastv1.ReadSnapshotRequest, was *holdfastv1.StateDescriptor) *holdfastv1.Error {
 	e := jobspec.NormalizeChange(&holdfastv1.OperatorChange{OperatorUid: r.OperatorUid, States: []*holdfastv1.StateDescriptor{r.Declared}})
 	if e == nil {
@@ -165,7 +165,7 @@ func inParts(d *holdfastv1.StateDescriptor, value []byte, size int) (parts [][]b
 			_, rest, err = statevalue.NextEntry(rest, timed)
 		}
 		if err != nil {
-			return append(parts, from) // who decodes it finds it damaged
+			return append(parts, from) // the decoder will report the damage
 		}
 		if n := len(from) - len(rest); n >= size || len(rest) == 0 {
 			parts, from = append(parts, from[:n]), rest

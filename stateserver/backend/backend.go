@@ -13,12 +13,10 @@ import (
 
 // Env holds the resources that a node gives to a backend.
 type Env struct {
-	// Dir is an empty directory of this backend alone on the node's disk. The next
-	// process of the node finds it empty again: working state is rebuilt from a
-	// checkpoint.
+	// Dir is an empty directory on the node's disk for this backend alone. It is emptied when the node restarts, because working
+	// state is rebuilt from a checkpoint.
 	Dir string
-	// CacheBytes bounds the memory that the backend takes for all its states
-	// together; 0: it may take what they need.
+	// CacheBytes limits the memory that the backend uses for all its states together. 0 means no limit.
 	CacheBytes int64
 	// Option returns a configuration value of the node, "" where none is set.
 	Option func(key string) string
@@ -39,10 +37,9 @@ type Factory func(Env) (Backend, error)
 type Backend interface {
 	// Open makes the empty working state of one attempt of a subtask.
 	Open(ctx context.Context, spec Spec) (State, error)
-	// ReadSnapshot reads a snapshot that any process of this backend wrote, without
-	// a State: for exports and tools. It needs memory for a bounded number of
-	// entries, whatever the size, and disk in a directory of its own at most.
-	// Errors: those of files, and ErrDamaged.
+	// ReadSnapshot reads a snapshot that this backend wrote in any process, without a State. Exports and tools use it. It keeps a
+	// bounded number of entries in memory whatever the snapshot's size, and uses the disk only in a directory of its own. Errors:
+	// those of files, and ErrDamaged.
 	ReadSnapshot(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (Entries, error)
 	// Close ends the backend. Every State is closed by then.
 	Close() error
@@ -56,7 +53,7 @@ type Evicter interface {
 
 // Spec describes the keyed state of one subtask.
 type Spec struct {
-	// Name tells the attempt apart on this node: letters, digits and dashes.
+	// Name identifies the attempt on this node. It consists of letters, digits and dashes.
 	Name string
 	// Space has the key groups of the subtask, its limits, and each state with its
 	// number, kind and type.
@@ -80,32 +77,26 @@ type State interface {
 	// other one means that the state is lost, and its owner closes it. nowMs is the
 	// time by which entries with a TTL expire.
 	Apply(sections []keyedstate.Section, nowMs int64) error
-	// Get is keyed.Store.Get on this keyedstate.
+	// Get is like keyed.Store.Get on this state.
 	Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error
 	// Scan is keyed.Store.Scan on this state: a page of one named state in the order
 	// of key group and key.
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
-	// Bytes returns keys + values of a named state, and its entries. A backend that
-	// can only estimate does; the suite in backendtest allows an error of a quarter.
+	// Bytes returns the size of the keys and values of a named state, and its number of entries. A backend may estimate them; the
+	// suite in backendtest allows an error of 25 %.
 	Bytes(stateID uint32) (bytes, entries int64, err error)
-	// Cut returns what the state is now, as a snapshot that later changes do not
-	// reach. It takes time for what changed since the last cut at most, and less
-	// than a millisecond where it can. At most one snapshot is open, and Release
-	// ends it. checkpoint is the one that it is for, 0 for what a subtask leaves that
-	// has finished; there may be another cut for the same one.
+	// Cut returns a snapshot of the current state, which later changes do not affect. Its time may depend only on what changed
+	// since the last cut, and should be under a millisecond. At most one snapshot is open, until Release. checkpoint is the
+	// checkpoint's id, or 0 for the final state of a finished subtask. There may be several cuts for the same checkpoint.
 	Cut(checkpoint uint64) (Snapshot, error)
-	// Load adds entries to a state that has had none but Load's: those whose key
-	// group is the state's own; others are skipped. They come in the order of
-	// Entries.
+	// Load adds entries to a state that so far has only been filled by Load. It skips entries outside the state's key groups. The
+	// entries arrive in the order of Entries.
 	Load(ctx context.Context, from Entries) error
-	// Restore sets an empty state to a snapshot that this backend wrote for the same
-	// key groups. What an earlier State of this node left in Env.Dir may be used
-	// instead of a file whose size and hash it has (task-local recovery).
-	// Errors: those of files, and ErrDamaged.
+	// Restore sets an empty state to a snapshot that this backend wrote for the same key groups. It may use a file that an earlier
+	// State left in Env.Dir, if its size and hash match (task-local recovery). Errors: those of files, and ErrDamaged.
 	Restore(ctx context.Context, files Files, handles []*holdfastv1.StateHandle) error
-	// Close lets go of everything that the state has, on the disk too, but for what
-	// a backend keeps of its newest checkpoints for Restore; that goes with
-	// Backend.Close.
+	// Close releases all of the state's memory and files. A backend may keep files of its newest checkpoints for Restore;
+	// Backend.Close removes those.
 	Close() error
 }
 
@@ -118,13 +109,11 @@ type InMemory interface {
 
 // Snapshot is the content of a state at the moment of a checkpoint's cut.
 type Snapshot interface {
-	// Write writes what restores the snapshot and returns its parts in the order in
-	// which Restore needs them. After an error it may be called again, until Release,
-	// and writes the same snapshot, whatever changed in the state meanwhile; what a
-	// call that failed has committed is nobody's. base is the newest completed
-	// checkpoint that this State wrote or was restored from, nil for none: with it only
-	// what changed must be written, and parts of it may be named again. incremental is
-	// what the job asked for; without it a backend writes everything anew.
+	// Write writes the snapshot, and returns its parts in the order in which Restore needs them. After an error it may be called
+	// again until Release, and writes the same snapshot even if the state has changed; files committed by a failed call are
+	// orphans. base is the newest completed checkpoint that this State wrote or was restored from, or nil. With a base, Write need
+	// write only the changes, and may reuse the base's parts. incremental is the job's setting; without it, a backend writes
+	// everything.
 	Write(ctx context.Context, files Files, base *Base, incremental bool) ([]*holdfastv1.StateHandle, error)
 	// Release ends the snapshot, written or not.
 	Release()
@@ -134,7 +123,7 @@ type Snapshot interface {
 // time or misses recent changes; the node then does not call State.Bytes for a checkpoint.
 type MeasuredSnapshot interface {
 	Snapshot
-	// Bytes returns keys + values of all named states at the cut. It is called after Write has succeeded.
+	// Bytes returns the size of the keys and values of all named states at the cut. It is called after Write has succeeded.
 	Bytes() int64
 }
 
@@ -146,21 +135,19 @@ type Base struct {
 
 // Files is the checkpoint storage as one subtask sees it in one checkpoint.
 type Files interface {
-	// Create begins a file. shared: later checkpoints may name it again. The name of
-	// the handle is name; the file's own has the fencing token in it, so that
-	// no two attempts write one file. Where storage keeps no files (jobmanager), or
-	// the content is small, Commit's handle has the bytes inline.
+	// Create begins a file. shared is set if later checkpoints may reuse it. name becomes the handle's name; the file's own name
+	// includes the fencing token, so that no two attempts write the same file. If the storage has no files (jobmanager), or the
+	// content is small, the handle from Commit holds the bytes inline.
 	Create(ctx context.Context, name, format string, shared bool) (Writer, error)
-	// Open reads a part. The reader fails with an error that names the file where
-	// its size or hash is not the handle's, before it says io.EOF.
+	// Open reads a part. If the file's size or hash differs from the handle's, the reader returns an error that names the file
+	// instead of io.EOF.
 	Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadCloser, error)
 }
 
 // Writer writes one file. Either Commit or Abort ends it.
 type Writer interface {
 	io.Writer
-	// Commit makes the file durable and visible. What is small may be inline in the
-	// handle; then it has no File and no Sha256.
+	// Commit makes the file durable and visible. Small content may be inline in the handle, which then has no File and no Sha256.
 	Commit() (*holdfastv1.StateHandle, error)
 	Abort()
 }
@@ -183,6 +170,6 @@ type Entries interface {
 type Entry struct {
 	StateID  uint32
 	KeyGroup uint32
-	// Value is as Get returns it, with what a TTL keeps beside it.
+	// Value is in the form that Get returns, including TTL timestamps.
 	Key, Value []byte
 }

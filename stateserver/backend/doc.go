@@ -1,5 +1,4 @@
-// Package backend is where the working state of a subtask lives when it is not in
-// the log: the interface of state backends on hosts, the registry of factories,
-// and what all of them share. DESIGN.md has the rules; backendtest is the suite
-// that each backend passes, also one of a user's own.
+// Package backend defines the state backends that keep a subtask's working state on its host instead of in the log. It has their
+// interface, the registry of factories, and their shared code. DESIGN.md has the rules. Every backend, including a custom one, must
+// pass the suite in backendtest.
 package backend

@@ -12,7 +12,7 @@ import (
 // Memory is the name of the built-in backend that keeps state in the Raft log. No factory may have this name.
 const Memory = "memory"
 
-// nameRE is what a job's specification can name.
+// nameRE matches the backend names that a job's specification can use.
 var nameRE = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
 // Registry has the factories of a daemon by name. A daemon has one and fills it

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// nameLayout is the name of a backup's directory, as a layout of time.
+	// nameLayout is the time layout of the name of a backup's directory.
 	nameLayout   = "backup-20060102T150405.000Z"
 	snapshotFile = "cluster.snap"
 	manifestFile = "backup.json"
@@ -31,19 +31,19 @@ type backup struct {
 	began    time.Time
 	complete bool
 
-	// Bytes are those of the snapshot.
+	// Bytes is the size of the snapshot.
 	Bytes      int64       `json:"bytes"`
 	Savepoints []savepoint `json:"savepoints"`
 }
 
-// savepoint is that of a job, or why there is none.
+// savepoint holds a job's savepoint, or the reason why there is none.
 type savepoint struct {
 	Job   string `json:"job"`
 	Path  string `json:"path,omitempty"`
 	Error string `json:"error,omitempty"`
 }
 
-// lacks says which savepoints are missing, "" if none is.
+// lacks describes the missing savepoints, or returns "".
 func (b *backup) lacks() string {
 	failed := slices.DeleteFunc(slices.Clone(b.Savepoints), func(s savepoint) bool { return s.Path != "" })
 	if len(failed) == 0 {
@@ -73,7 +73,7 @@ func (s *Schedule) open(ctx context.Context) (directory, error) {
 
 func (d directory) url(name string) string { return d.URL() + "/" + name }
 
-// list finds the backups, newest first. What has another name is not ours.
+// list returns the backups, newest first. It ignores directories with other names.
 func (d directory) list(ctx context.Context) ([]*backup, error) {
 	found := map[string]*backup{}
 	for f, err := range d.List(ctx, "") {
@@ -99,7 +99,7 @@ func (d directory) list(ctx context.Context) ([]*backup, error) {
 	return all, nil
 }
 
-// readManifest fills b. With a manifest that is damaged, or gone meanwhile, it is not complete.
+// readManifest fills b from its manifest. If the manifest is damaged or gone, b counts as incomplete.
 func (d directory) readManifest(ctx context.Context, b *backup) error {
 	r, err := d.Open(ctx, b.name+"/"+manifestFile, 0, -1)
 	if errors.Is(err, storage.ErrNotFound) {
@@ -127,7 +127,7 @@ func (d directory) put(ctx context.Context, name string, fill func(io.Writer) er
 	return w.Commit()
 }
 
-// remove deletes a backup, its manifest first: what is left of it is never taken for one.
+// remove deletes a backup, starting with its manifest, so that a partly deleted backup is never taken for a complete one.
 func (d directory) remove(ctx context.Context, b *backup) error {
 	if err := d.Delete(ctx, b.name+"/"+manifestFile); err != nil {
 		return err

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// lookEvery is how often a node looks whether it leads and a backup is due.
+	// lookEvery is how often a node checks whether it leads and a backup is due.
 	lookEvery = 200 * time.Millisecond
-	// firstRetry doubles with each failure in a row, up to lastRetry or the interval.
+	// firstRetry is the first pause after a failure. It doubles with each further failure, up to lastRetry or the interval.
 	firstRetry, lastRetry = time.Second, 5 * time.Minute
 )
 
@@ -34,7 +34,7 @@ type Jobs interface {
 // Config holds the settings and dependencies of a Schedule.
 type Config struct {
 	Settings config.Backup
-	// Storages opens the directory; nil: the node has no checkpoint storage.
+	// Storages opens the directory. It is nil if the node has no checkpoint storage.
 	Storages *storage.Registry
 	Jobs     Jobs
 	// Leads reports whether this node leads and has applied all that was committed before.
@@ -48,13 +48,13 @@ type Schedule struct {
 	node *link.Node
 
 	mu sync.Mutex
-	// status is of this leadership; zero on other nodes.
+	// status covers the current leadership. It is zero on followers.
 	status status
 }
 
 type status struct {
 	newest, next time.Time
-	// began is of the backup that is being written, else zero.
+	// began is when the current backup began, or zero if none is being written.
 	began   time.Time
 	problem string
 }
@@ -120,7 +120,7 @@ func (s *Schedule) lead(ctx context.Context) {
 	}
 }
 
-// step writes a backup if one is due, and sets when the next one is. problem is what a complete one lacks.
+// step writes a backup if one is due, and schedules the next. problem describes the savepoints that a completed backup lacks.
 func (s *Schedule) step(ctx context.Context) (problem string, err error) {
 	dir, err := s.open(ctx)
 	if err != nil {
@@ -135,7 +135,7 @@ func (s *Schedule) step(ctx context.Context) (problem string, err error) {
 	if have := complete(all); len(have) > 0 {
 		newest := have[0].began
 		s.update(func(st *status) { st.newest, st.next = newest, after(s.cfg.Settings, newest) })
-		// One from the future was written by a clock that was wrong, and must not stop the schedule.
+		// A backup dated in the future came from a wrong clock, and must not stall the schedule.
 		if next := s.now().next; began.Before(next) && next.Sub(began) <= 2*s.cfg.Settings.Interval {
 			return have[0].lacks(), nil
 		}
@@ -155,7 +155,7 @@ func (s *Schedule) step(ctx context.Context) (problem string, err error) {
 	return sentences(problems...), nil
 }
 
-// tooLong says that a backup takes more than the schedule has for it, "" if it does not.
+// tooLong returns a warning if a backup took longer than the interval, or "".
 func (s *Schedule) tooLong(took time.Duration) string {
 	if took <= s.cfg.Settings.Interval {
 		return ""
@@ -186,7 +186,7 @@ func (s *Schedule) now() status {
 	return s.status
 }
 
-// problem returns why the schedule is not met, also while a backup is overdue that is still being written.
+// problem returns why the schedule is not met, including when an overdue backup is still being written.
 func (s *Schedule) problem() string {
 	st := s.now()
 	if st.problem == "" && !st.began.IsZero() {

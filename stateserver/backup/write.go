@@ -21,7 +21,7 @@ import (
 // savepointsAtOnce leaves the exporter room for checkpoints.
 const savepointsAtOnce = 4
 
-// write makes one backup. A job of which no savepoint can be had does not keep the others from having theirs.
+// write writes one backup. If one job's savepoint fails, the other jobs still get theirs.
 func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
 	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
 	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err != nil {
@@ -54,7 +54,8 @@ func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b
 	})
 }
 
-// writeSnapshot copies the replicated state, and checks its checksums on the way: a damaged one must not push out a good one.
+// writeSnapshot copies the replicated state, and verifies its checksums on the way, so that a damaged backup never replaces a good
+// one.
 func (s *Schedule) writeSnapshot(ctx context.Context, dir directory, name string) (size int64, err error) {
 	err = dir.put(ctx, name, func(w io.Writer) error {
 		var file io.ReadCloser
@@ -68,7 +69,7 @@ func (s *Schedule) writeSnapshot(ctx context.Context, dir directory, name string
 			_, err = io.Copy(w, file)
 		}
 		if copied.err != nil {
-			return copied.err // and not what the reader made of it
+			return copied.err // report the write error, not the reader's consequent one
 		}
 		return err
 	})
@@ -88,7 +89,7 @@ func (f *firstError) Write(b []byte) (n int, err error) {
 	return n, f.err
 }
 
-// jobsOnHosts are those that are alive and whose state the log does not have, one for each name.
+// jobsOnHosts returns the live jobs whose state is not in the log, one for each name.
 func (s *Schedule) jobsOnHosts() (jobs []*holdfastv1.JobSummary) {
 	if !s.cfg.Settings.Savepoints {
 		return nil
@@ -103,7 +104,7 @@ func (s *Schedule) jobsOnHosts() (jobs []*holdfastv1.JobSummary) {
 	return jobs
 }
 
-// savepoint takes one and waits for it, which the checkpoint timeout of the job bounds.
+// savepoint takes a savepoint and waits for it, at most for the job's checkpoint timeout.
 func (s *Schedule) savepoint(ctx context.Context, job, directory string) (path string, err error) {
 	begun, err := s.cfg.Jobs.TriggerSavepoint(ctx, &holdfastv1.TriggerSavepointRequest{Job: job, Directory: directory})
 	if err != nil {
@@ -146,8 +147,8 @@ func (s *Schedule) needed(sp savepoint) (yes bool) {
 	return yes
 }
 
-// unwanted are those of others, newest first, that are incomplete or beyond the retained ones. The last savepoint of a job stays
-// for as long as newer backups fail to get one.
+// unwanted returns the backups in others, which is sorted newest first, that are incomplete or beyond the retained number. A job's
+// last savepoint is kept as long as newer backups fail to get one.
 func unwanted(newest *backup, others []*backup, retained int) (out []*backup) {
 	lacking := map[string]bool{}
 	for _, sp := range newest.Savepoints {

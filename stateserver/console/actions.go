@@ -23,14 +23,15 @@ const (
 	receiptLife = time.Minute
 )
 
-// action is something that a person does to a job. Its button leads to a question, and only the answer does it.
+// action is something that a user does to a job. Its button leads to a confirmation page, and only the confirmation performs it.
 type action struct {
 	name, button string
 	tone         tone
 	// offered reports whether the header of a job has the button.
 	offered  func(*job) bool
 	question func(*job) (block, error)
-	// do returns the id of an operation, if it has begun one. Else the person goes to the tab, and reads done.
+	// do performs the action, and returns the id of the operation that it started, if any. Otherwise the user is sent to the tab,
+	// which shows done.
 	do        func(j *job, request string) (operation string, err error)
 	tab, done string
 }
@@ -55,8 +56,8 @@ func actionPage(j *job, p *page) error {
 	return j.confirmation(p, rand.Text())
 }
 
-// confirmation asks. Its form names the request, so that it is done once however often it is sent, and the job, so that it is
-// not done to a generation that the person has not seen.
+// confirmation asks the user to confirm. Its form names the request, so that repeated submissions act once, and the job id, so that
+// the action cannot hit a generation that the user has not seen.
 func (j *job) confirmation(p *page, request string) error {
 	p.Live, p.Job.Actions, p.Tabs = false, nil, nil
 	a := actionNamed(j.r.PathValue("action"))
@@ -90,7 +91,7 @@ func act(j *job, p *page) error {
 		operation, err = a.do(j, request)
 	}
 	if err != nil {
-		if explain(err).status != http.StatusServiceUnavailable { // else it may have been done
+		if explain(err).status != http.StatusServiceUnavailable { // otherwise the action may have been performed
 			request = rand.Text()
 		}
 		return cmp.Or(j.confirmation(p, request), err)
@@ -116,7 +117,7 @@ func (j *job) signReceipt(a *action, until string) string {
 	return j.sessions.sign("receipt", j.name()+"/"+a.name+"/"+until)
 }
 
-// justDone returns the action of which the address has a receipt, or nil.
+// justDone returns the action whose receipt is in the URL, or nil.
 func (j *job) justDone() *action {
 	a := actionNamed(j.query("done"))
 	until, err := strconv.ParseInt(j.query("until"), 10, 64)
@@ -126,7 +127,7 @@ func (j *job) justDone() *action {
 	return a
 }
 
-// inTurn begins an operation when the checkpoint that is pending, mostly a periodic one, has ended.
+// inTurn starts an operation once the pending checkpoint, usually a periodic one, has ended.
 func inTurn(j *job, request string, begin func(request string) (interface{ GetOperationId() string }, error)) (string, error) {
 	for try, end := 0, time.Now().Add(longWait); ; try++ {
 		begun, err := begin(fmt.Sprintf("%s-%d", cmp.Or(request, rand.Text()), try))
@@ -152,7 +153,7 @@ func directoryField(j *job) field {
 	}
 }
 
-// directory is that of the form as a URL.
+// directory returns the form's directory as a URL.
 func (j *job) directory() string {
 	dir := j.posted("directory")
 	if strings.HasPrefix(dir, "/") {

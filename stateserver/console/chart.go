@@ -20,7 +20,7 @@ type chart struct {
 	Summary string
 	// Peak names the highest point of a line.
 	Peak string
-	// Levels are the lines of the vertical axis, Marks the words below the other.
+	// Levels are the grid lines of the vertical axis. Marks are the labels below the horizontal axis.
 	Levels []label
 	Marks  []mark
 	// Line and Area are paths.
@@ -54,8 +54,8 @@ type point struct {
 	tone  tone
 }
 
-// scale gives the chart an axis from 0 to a round number above all points, and returns where a value is on it. Bytes are round
-// in powers of two.
+// scale gives the chart an axis from 0 to a round number above all points, and returns a function that maps a value onto it. Byte
+// values are rounded to powers of two.
 func (c *chart) scale(points []point, bytes bool, format func(float64) string) (y func(float64) int) {
 	most := 2.0
 	for _, p := range points {

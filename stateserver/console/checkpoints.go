@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// checkpoint is one with the sums over its subtasks.
+// checkpoint is a checkpoint with its totals over all subtasks.
 type checkpoint struct {
 	*holdfastv1.Checkpoint
 	state, flushed, uploaded, inFlight uint64
@@ -26,7 +26,7 @@ func sumUp(c *holdfastv1.Checkpoint) checkpoint {
 	return out
 }
 
-// status is in Flink's words.
+// status returns the checkpoint's status in Flink's terms.
 func (c checkpoint) status() cell {
 	switch c.GetStatus() {
 	case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED:
@@ -195,7 +195,7 @@ func checkpointPage(j *job, p *page) error {
 		return refusal(http.StatusNotFound, "“%s” is not the number of a checkpoint.", plain(cut(j.r.PathValue("id"), 200)))
 	}
 	d, err := ask(j.visit, j.jobs.DescribeCheckpoint, &holdfastv1.DescribeCheckpointRequest{Job: j.id(), CheckpointId: n})
-	// One that has ended stays on the page, although the history soon forgets it.
+	// An ended checkpoint stays on the page, although the history soon forgets it.
 	p.Live = d.GetCheckpoint().GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
 	if err != nil {
 		return err
@@ -230,7 +230,7 @@ func checkpointPage(j *job, p *page) error {
 	return nil
 }
 
-// operationPage follows a checkpoint, savepoint or stop that a person has begun.
+// operationPage shows the progress of a checkpoint, savepoint or stop that the user has started.
 func operationPage(j *job, p *page) error {
 	o, err := ask(j.visit, j.jobs.GetOperation, &holdfastv1.GetOperationRequest{OperationId: plain(j.query("id"))})
 	if err != nil {

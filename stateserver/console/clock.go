@@ -2,8 +2,9 @@ package console
 
 import "time"
 
-// started is the one reading of the wall clock.
+// started is the only reading of the wall clock.
 var started = time.Now()
 
-// nowMs returns the time since 1970 as the times of the log have it: a clock that is set later moves neither an age nor an expiry.
+// nowMs returns the time in ms since 1970. Like the times in the log, it follows the monotonic clock, so that setting the wall
+// clock changes no age or expiry.
 func nowMs() int64 { return started.Add(time.Since(started)).UnixMilli() }

@@ -18,9 +18,9 @@ import (
 
 // Guard identifies and authorizes callers. [access.Guard] implements it.
 type Guard interface {
-	// Identify finds out who has presented c. The error has the code Unauthenticated if that is nobody.
+	// Identify authenticates the credentials c. The error has the code Unauthenticated if they are not valid.
 	Identify(ctx context.Context, c access.Credentials) (access.Identity, error)
-	// Allows decides which buttons are shown. What is done is decided by the services.
+	// Allows decides which buttons are shown. The services authorize the actions themselves.
 	Allows(id access.Identity, role access.Role, job string) bool
 	// OIDC is the issuer at which people can sign in, if there is one.
 	OIDC() (access.OIDC, bool)
@@ -30,7 +30,7 @@ type Guard interface {
 type Config struct {
 	// Conn reaches the public services of the node, for the caller of [access.WithCredentials].
 	Conn grpc.ClientConnInterface
-	// Guard is that of the same node.
+	// Guard is the guard of the same node.
 	Guard Guard
 	// NodeName is shown on every page.
 	NodeName string
@@ -51,7 +51,7 @@ type Console struct {
 	sessions *sessions
 	probes   probes
 	streams  atomic.Int32
-	// comparing has a token while two states are in memory.
+	// comparing is a semaphore that is held while two states are in memory.
 	comparing chan struct{}
 
 	open  context.Context

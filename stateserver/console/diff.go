@@ -12,7 +12,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Bounds of each side of a comparison. Both are in memory: a job's state comes in another order than a directory's.
+// Limits on each side of a comparison. Both sides are held in memory, because a job's state arrives in a different order than a
+// directory's.
 const (
 	maxComparedKeys  = 100_000
 	maxComparedBytes = 32 << 20
@@ -67,7 +68,7 @@ func diffPage(r *reader, p *page) error {
 	return nil
 }
 
-// whole reads a state into memory. The parts of a large list or map, one after the other, are that list or map.
+// whole reads a state into memory. It concatenates the parts of a large list or map.
 func (r *reader) whole(o origin) (contents, error) {
 	all, used := contents{}, 0
 	fits := func() bool { return len(all) <= maxComparedKeys && used <= maxComparedBytes }

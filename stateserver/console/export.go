@@ -31,7 +31,7 @@ func exportState(r *reader, _ *page) error {
 	if !ok {
 		return refusal(http.StatusBadRequest, "A state is exported as csv or json.")
 	}
-	if r.r.Header.Get("Accept") == eventStream { // of a page that said why there is no file
+	if r.r.Header.Get("Accept") == eventStream { // the live update of a page that explained why there is no file
 		return refusal(http.StatusNotAcceptable, "The export did not start. Reload this page to try again.")
 	}
 	begun := false

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// absent stands for what is not known.
+// absent is shown for an unknown value.
 const absent = "–"
 
 func text(s string) cell { return cell{Text: cmp.Or(s, absent)} }
@@ -39,7 +39,7 @@ func known[T any](value *T, format func(T) string) cell {
 	return text(format(*value))
 }
 
-// plain returns a user's text as it is, or quoted with escapes, as on the command line, if some of it could not be seen.
+// plain returns a user's text unchanged or, if it has invisible characters, quoted with escapes as on the command line.
 func plain(s string) string {
 	if utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return s
@@ -47,7 +47,7 @@ func plain(s string) string {
 	return strconv.Quote(s)
 }
 
-// lines returns a message or a stack with escapes for what could not be seen.
+// lines returns a message or a stack trace, with invisible characters escaped.
 func lines(s string) string {
 	var b strings.Builder
 	for _, r := range strings.ReplaceAll(s, "\r\n", "\n") {
@@ -60,7 +60,7 @@ func lines(s string) string {
 	return b.String()
 }
 
-// cut shortens a text to so many characters.
+// cut truncates a text to a maximum number of characters.
 func cut(s string, most int) string {
 	if utf8.RuneCountInString(s) <= most {
 		return s
@@ -72,7 +72,7 @@ type integer interface {
 	~int | ~int64 | ~uint32 | ~uint64
 }
 
-// count has commas between thousands.
+// count formats a number with commas between thousands.
 func count[T integer](n T) string {
 	digits := fmt.Sprint(n)
 	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
@@ -83,7 +83,7 @@ func count[T integer](n T) string {
 
 func number[T integer](n T) cell { return text(count(n)) }
 
-// id returns a number that names something; 0 names nothing.
+// id returns a cell for a numeric id, where 0 means none.
 func id(n uint64) cell {
 	if n == 0 {
 		return text("")
@@ -162,7 +162,7 @@ func clock(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.TimeOn
 
 func since(ms int64) string { return span(nowMs() - ms) }
 
-// eventTime returns a watermark or the time of a timer, which may be one that no calendar has.
+// eventTime formats a watermark or the time of a timer, which may be outside the range of any calendar.
 func eventTime(ms int64) string {
 	switch at := time.UnixMilli(ms).UTC(); {
 	case ms == math.MaxInt64:

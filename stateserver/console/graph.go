@@ -15,12 +15,12 @@ const (
 	boxWidth = 188
 	// boxBase is the height of a box without its operators, each of which takes a line.
 	boxBase, lineHeight = 84, 17
-	// laneWidth is what an edge takes of a layer that it passes.
+	// laneWidth is the room that an edge takes in a layer that it passes through.
 	laneWidth = 16
 	margin    = 12
 	// namesShown and nameLength bound what a box lists.
 	namesShown, nameLength = 4, 21
-	// fitWidth is up to where a drawing is made smaller to fit; a wider one scrolls.
+	// A drawing up to these widths is scaled down to fit. A wider one scrolls.
 	fitWidthAcross, fitWidthDown = 1300, 460
 )
 
@@ -60,15 +60,15 @@ type arrow struct {
 	Labels                    []label
 }
 
-// place is that of a chain in its layer, or of an edge that passes the layer.
+// place is the position of a chain in its layer, or of an edge that passes through the layer.
 type place struct {
 	chain  *jobview.Chain
 	before []*place
-	// along and across are its corner, in the direction of the flow and across it; length and breadth its extent.
+	// along and across locate its corner, in the direction of the flow and across it. length and breadth give its size.
 	along, across, length, breadth int
 }
 
-// route is the places that an edge connects, those that it passes included.
+// route lists the places that an edge connects, including those that it passes through.
 type route struct {
 	edge   *jobview.Edge
 	places []*place
@@ -107,7 +107,7 @@ func layOut(chains []*jobview.Chain) (layers [][]*place, routes []route) {
 			routes = append(routes, route{e, append(way, of[c])})
 		}
 	}
-	// Each place goes where those before it are, so that few edges cross.
+	// Each place goes near its predecessors, so that few edges cross.
 	for i := 1; i < len(layers); i++ {
 		middle := func(p *place) float64 {
 			sum := 0
@@ -153,7 +153,7 @@ func drawGraph(j *job, current *jobview.Chain) *graph {
 	return g
 }
 
-// direction is that of the flow, with the room between layers and within one.
+// direction is a direction of flow, with the spacing between layers and within a layer.
 type direction struct {
 	down         bool
 	gap, spacing int

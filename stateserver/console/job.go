@@ -17,14 +17,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// noTab is that of a page that belongs to a job and to none of its tabs.
+// noTab marks a page that belongs to a job but to none of its tabs.
 const noTab = "-"
 
-// job is the one that a visit is about.
+// job is the job that a request is about.
 type job struct {
 	*visit
 	*holdfastv1.JobDescription
-	// path is its page: by the name, which goes on to the next generation, or by the id.
+	// path is the job's page: by name, which follows to the next generation, or by id.
 	path   string
 	chains jobview.Graph
 }
@@ -55,7 +55,7 @@ func (j *job) subtaskLink(uid string, index uint32) cell {
 	return c
 }
 
-// errAnswered is returned by what has answered a visit without a page.
+// errAnswered means that the request was already answered without a page.
 var errAnswered = errors.New("answered")
 
 // ofJob makes a page with the header and the tabs of a job.
@@ -115,7 +115,7 @@ func tabs(base, current string, links ...link) []link {
 	return links
 }
 
-// notices returns what a person should know on every page of the job.
+// notices returns the notices that appear on every page of the job.
 func (j *job) notices() (out []notice) {
 	if a := j.justDone(); a != nil {
 		out = append(out, notice{Tone: good, Text: a.done})

@@ -21,7 +21,7 @@ const (
 	writeWait = 30 * time.Second
 )
 
-// follow sends a page again and again, as server-sent events whose data is a JSON string:
+// follow sends a page repeatedly, as server-sent events whose data is a JSON string:
 //
 //	page     the content of <main>
 //	same     nothing has changed

@@ -40,7 +40,7 @@ func metricsPage(j *job, p *page) error {
 	return nil
 }
 
-// measured shows any number of a user's with at least four significant digits.
+// measured formats a user's metric value with at least four significant digits.
 func measured(n float64) cell {
 	if size := math.Abs(n); size >= 1000 && size < 1e18 {
 		return number(int64(math.Round(n)))

@@ -19,7 +19,7 @@ const (
 	agentSilence = 15 * time.Second
 )
 
-// probes find the voters that are away, which the services do not say.
+// probes find the voters that are down, which the services do not report.
 type probes struct {
 	mu      sync.Mutex
 	at      time.Time

@@ -46,7 +46,7 @@ func beginOIDC(v *visit) (*page, error) {
 	return v.redirect(client.AuthCodeURL(state, options...))
 }
 
-// finishOIDC takes the answer of the issuer. The guard judges the ID token, as it does any token.
+// finishOIDC handles the issuer's answer. The guard validates the ID token like any other token.
 func finishOIDC(v *visit) (*page, error) {
 	state := v.query("state")
 	signature, attempt, _ := strings.Cut(state, ".")
@@ -77,7 +77,7 @@ func finishOIDC(v *visit) (*page, error) {
 	return v.signIn(s, next)
 }
 
-// renewal gets ID tokens by a refresh token: many issuers make them for minutes only.
+// renewal returns a function that gets new ID tokens with a refresh token, because many issuers make them valid for only minutes.
 func renewal(client *oauth2.Config, refresh string, guard Guard) func(context.Context) (string, time.Time, error) {
 	return func(ctx context.Context) (string, time.Time, error) {
 		ctx, cancel := toIssuer(ctx, guard)
@@ -103,7 +103,7 @@ func idToken(answer *oauth2.Token, err error) (string, error) {
 	return "", errors.New("its answer has no ID token")
 }
 
-// toIssuer bounds requests to the issuer, and makes them trust the authorities that the guard trusts.
+// toIssuer returns a context that gives requests to the issuer a timeout, and the CAs that the guard trusts.
 func toIssuer(ctx context.Context, guard Guard) (context.Context, context.CancelFunc) {
 	if issuer, _ := guard.OIDC(); issuer.Client != nil {
 		ctx = oidc.ClientContext(ctx, issuer.Client)

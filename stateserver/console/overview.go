@@ -33,7 +33,7 @@ func overviewPage(v *visit) (*page, error) {
 			textf("%d / %d", j.GetSubtasksRunning(), j.GetSubtasks()), jobDuration(j), id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()))
 	}
 	tiles := jobTiles(jobs)
-	if c, err := v.describeCluster(); err == nil { // the jobs are worth showing without it
+	if c, err := v.describeCluster(); err == nil { // the list of jobs is useful even without the cluster's description
 		p.Notices = c.notices()
 		tiles = append(tiles, fact{"Nodes", cell{Text: fmt.Sprintf("%d / %d", len(c.GetMembers())-len(c.away), len(c.GetMembers())), Path: "/nodes", Note: "leader: " + c.leader()}})
 	}

@@ -8,7 +8,7 @@ import "slices"
 // maxRows bounds a table.
 const maxRows = 500
 
-// tone is a class of the style sheet that says how things are.
+// tone is a CSS class that signals a status.
 type tone string
 
 const (
@@ -23,7 +23,7 @@ type page struct {
 	Title string
 	// Section is the entry of the navigation that the page belongs to.
 	Section string
-	// Job is set on the pages of one.
+	// Job is set on the pages of a job.
 	Job           *jobHeader
 	Notices       []notice
 	Tabs, SubTabs []link
@@ -58,7 +58,7 @@ type link struct {
 	Count int
 }
 
-// block is a card. What it has is shown in the order of the fields.
+// block is a card. Its content is shown in the order of the fields.
 type block struct {
 	Title string
 	// Anchor lets links lead to the card.
@@ -87,7 +87,7 @@ type fact struct {
 
 type cell struct {
 	Text string
-	// Path makes it a link, Tone a badge.
+	// Path turns the cell into a link, and Tone into a badge.
 	Path string
 	Tone tone
 	// Code says that the text is a user's, or an id.
@@ -97,14 +97,14 @@ type cell struct {
 	Load *load
 }
 
-// load is what time goes into, in percent.
+// load is how a subtask spends its time, in percent.
 type load struct{ Busy, Backpressured, Idle int }
 
 type table struct {
 	Name    string
 	Columns []column
 	Rows    [][]placed
-	// Empty is said in place of a table without rows.
+	// Empty is the text that is shown instead of a table without rows.
 	Empty string
 	// Omitted counts the rows beyond maxRows.
 	Omitted int
@@ -124,7 +124,7 @@ type placed struct {
 	Absent bool
 }
 
-// newTable takes the names of columns. One of numbers begins with #, and one that needs room with *.
+// newTable returns a table with the named columns. The name of a numeric column begins with #, and that of a wide column with *.
 func newTable(name, empty string, columns ...string) *table {
 	t := &table{Name: name, Empty: empty}
 	for _, c := range columns {
@@ -176,7 +176,7 @@ type form struct {
 	Fields []field
 	Submit string
 	Tone   tone
-	// Back is where those go who think better of it.
+	// Back is the page to return to if the user cancels.
 	Back string
 }
 

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// problem is an error as a page says it.
+// problem is an error as a page shows it.
 type problem struct {
 	status   int
 	sentence string
@@ -21,7 +21,7 @@ type problem struct {
 
 func (p *problem) Error() string { return p.sentence }
 
-// refusal returns an error of the console's own.
+// refusal returns an error that the console itself raises.
 func refusal(status int, format string, args ...any) error {
 	return &problem{status, fmt.Sprintf(format, args...)}
 }
@@ -34,7 +34,7 @@ var statusOfCode = map[codes.Code]int{
 	codes.Unavailable:       http.StatusServiceUnavailable, codes.DeadlineExceeded: http.StatusServiceUnavailable, codes.Canceled: http.StatusServiceUnavailable,
 }
 
-// explain words an error of the console or of a service.
+// explain turns an error of the console or of a service into a problem for a page.
 func explain(err error) *problem {
 	var own *problem
 	if errors.As(err, &own) {
@@ -77,7 +77,7 @@ func hasReason(err error, reason holdfastv1.ErrorReason) bool {
 	return false
 }
 
-// sentence makes one of a message of the cluster.
+// sentence turns a message of the cluster into a sentence.
 func sentence(message string) string {
 	message = lines(strings.TrimSpace(message))
 	if message == "" {

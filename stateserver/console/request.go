@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// callWait bounds one question to the node: longer than an election, shorter than a person's patience.
+	// callWait is the timeout of one call to the node. It is longer than an election, but short enough for a user to wait.
 	callWait = 5 * time.Second
 	// longWait bounds an action, a comparison, and a page of an export.
 	longWait = 30 * time.Second
@@ -36,8 +36,8 @@ type visit struct {
 	who     access.Identity
 }
 
-// loader makes the page for a visit. Without page and error it has answered by itself. A page beside an error is the frame
-// in which the error is shown.
+// loader builds the page for a request. If it returns neither a page nor an error, it has already answered. If it returns both, the
+// error is shown within the page.
 type loader func(*visit) (*page, error)
 
 // public serves a page to everybody.
@@ -55,7 +55,7 @@ func (c *Console) serve(load loader, private bool) http.HandlerFunc {
 	}
 }
 
-// signedIn serves a page, or its event stream, to those whom the guard knows.
+// signedIn serves a page, or its event stream, to authenticated visitors.
 func (c *Console) signedIn(load loader) http.HandlerFunc {
 	known := func(v *visit) (*page, error) {
 		if err := v.identify(); err != nil {
@@ -105,7 +105,7 @@ func (v *visit) identify() (err error) {
 	if v.who, err = v.cfg.Guard.Identify(v.ctx, credentials); err != nil {
 		v.who = access.Identity{Anonymous: true}
 	}
-	if credentials.Token == "" && status.Code(err) == codes.Unauthenticated { // the guard speaks of what programs present
+	if credentials.Token == "" && status.Code(err) == codes.Unauthenticated { // the guard's message is about the credentials of programs
 		return refusal(http.StatusUnauthorized, "You are not signed in, or your session has ended.")
 	}
 	return err
@@ -135,7 +135,7 @@ func (v *visit) redirect(to string) (*page, error) {
 	return nil, nil
 }
 
-// frame is a page with what all pages have.
+// frame is a page together with the elements that all pages share.
 type frame struct {
 	*page
 	Node, User, FormToken string
@@ -165,7 +165,7 @@ func (v *visit) show(p *page, err error) {
 	_, _ = b.WriteTo(v.w) // the browser has left
 }
 
-// failed puts an error into what there is of a page.
+// failed adds an error to a partly built page.
 func (v *visit) failed(p *page, err error) *page {
 	why := explain(err)
 	n := notice{Tone: bad, Text: why.sentence}
@@ -177,7 +177,7 @@ func (v *visit) failed(p *page, err error) *page {
 		n.Link = link{Text: "Sign in", Path: v.signInPath()}
 	}
 	var own *problem
-	// A page that the cluster cannot give at the moment comes by itself when it can.
+	// If the cluster cannot provide the page now, it loads by itself once that is possible.
 	p.Live = v.r.Method == http.MethodGet && !errors.As(err, &own) && (p.Live || p.Job == nil) &&
 		(why.status == http.StatusServiceUnavailable || why.status == http.StatusNotFound)
 	p.status, p.Notices = why.status, append(p.Notices, n)

@@ -17,7 +17,7 @@ import (
 const (
 	// sessionLife is how long a sign-in lasts at most.
 	sessionLife = 12 * time.Hour
-	// maxSessions bounds those of a node; the oldest one ends for a new one.
+	// maxSessions limits the sessions of a node. A new session replaces the oldest one.
 	maxSessions = 4096
 	// renewBefore is how long before it expires a token is renewed.
 	renewBefore = 30 * time.Second
@@ -25,7 +25,7 @@ const (
 	formTokenField = "form_token"
 )
 
-// session is a sign-in. The token stays on the node: cookies go to every port of a host.
+// session is a sign-in. The token stays on the node, because browsers send cookies to every port of a host.
 type session struct {
 	began time.Time
 	// signOutURL is where the issuer ends its own session; nil if there is no such place.
@@ -33,12 +33,13 @@ type session struct {
 
 	mu    sync.Mutex
 	token string
-	// renew gets the next token before expires; nil: there is none.
+	// renew gets the next token before the current one expires. It is nil if there is no way to.
 	renew   func(context.Context) (token string, expires time.Time, err error)
 	expires time.Time
 }
 
-// current returns the token of the session, "" of none. One that cannot be renewed is left to expire, so that the guard says so.
+// current returns the token of the session, or "" for a nil session. A token that cannot be renewed is left to expire, so that the
+// guard reports that.
 func (s *session) current(ctx context.Context) string {
 	if s == nil {
 		return ""
@@ -56,7 +57,7 @@ func (s *session) current(ctx context.Context) string {
 	return s.token
 }
 
-// sessions are those of one node, by the cookie of their browser.
+// sessions holds the sessions of one node, by browser cookie.
 type sessions struct {
 	secret []byte
 
@@ -102,14 +103,14 @@ func (s *sessions) remove(browser string) {
 	delete(s.all, browser)
 }
 
-// sign makes what only this node can make of a text, for one purpose.
+// sign returns this node's signature of a text for one purpose.
 func (s *sessions) sign(purpose, text string) string {
 	mac := hmac.New(sha256.New, s.secret)
 	mac.Write([]byte(purpose + "\x00" + text))
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// formToken is in every form that is sent to a browser.
+// formToken returns the token that goes into every form for a browser.
 func (s *sessions) formToken(browser string) string { return s.sign("form", browser) }
 
 // issued reports whether a form was made for this browser.
@@ -120,7 +121,7 @@ func (s *sessions) issued(browser, token string) bool {
 // secure reports whether the browser speaks HTTPS, with the node or with a proxy before it.
 func (v *visit) secure() bool { return v.cfg.TLS || v.r.Header.Get("X-Forwarded-Proto") == "https" }
 
-// cookieName differs from node to node: browsers do not tell the ports of one host apart.
+// cookieName returns a name that is unique to this node, because browsers share cookies among the ports of a host.
 func (v *visit) cookieName() string {
 	sum := sha256.Sum256([]byte(v.r.Host))
 	name := "holdfast-" + hex.EncodeToString(sum[:4])

@@ -16,7 +16,7 @@ func (v *visit) signInPath() string {
 	return "/sign-in?next=" + url.QueryEscape(v.r.URL.RequestURI())
 }
 
-// ownPath returns a path if it is one of a page of the console, else that of the overview.
+// ownPath returns path if it belongs to a page of the console, and otherwise the path of the overview.
 func ownPath(path string) string {
 	u, err := url.Parse(path)
 	if err != nil || u.Scheme != "" || u.Host != "" || u.Path != "/nodes" && !strings.HasPrefix(u.Path, "/jobs/") || strings.Contains(u.Path, `\`) {

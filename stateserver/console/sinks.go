@@ -115,7 +115,7 @@ func (j *job) sinkButtons(s *holdfastv1.SinkDescription) (out []link) {
 	return out
 }
 
-// sink returns the one that an action is about.
+// sink returns the sink that an action is about.
 func (j *job) sink() (*holdfastv1.SinkDescription, error) {
 	for _, s := range j.GetSinks() {
 		if s.GetId() == j.query("sink") {
@@ -195,7 +195,7 @@ var redirectAction = &action{
 var discardAction = &action{
 	name: "discard", button: "Discard", tone: bad, tab: "/sinks", done: "The output was given up.",
 	question: ofSink(func(s *holdfastv1.SinkDescription) (string, string, *form) {
-		// An option names its checkpoint: what comes while the person thinks is not given up.
+		// Each option names its checkpoint, so that output which arrives while the user decides is not discarded.
 		options := []option{{Value: fmt.Sprint(s.GetNewest()), Text: fmt.Sprintf("all that waits up to checkpoint %d", s.GetNewest())}}
 		if about := s.GetProblem().GetMetadata(); about["record"] != "" {
 			options = append(options, option{Value: about["checkpoint"] + "/" + about["record"], Text: "only the record that its target rejects",

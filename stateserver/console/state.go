@@ -61,7 +61,7 @@ func (r *reader) from() string {
 	return from
 }
 
-// origins are those that a person can choose from, the newest first.
+// origins lists the origins that the user can choose from, newest first.
 func (r *reader) origins(chosen ...string) ([]option, error) {
 	list, err := ask(r.visit, r.jobs.ListCheckpoints, &holdfastv1.ListCheckpointsRequest{Job: r.id()})
 	options := []option{{Value: fromLive, Text: "live"}, {Value: fromLatest, Text: "latest checkpoint"}}
@@ -97,7 +97,7 @@ func (r *reader) typeField() field {
 	return f
 }
 
-// address is that of a page about the same state and origin, with these names and values besides.
+// address returns the URL of a page about the same state and origin, with additional query parameters.
 func (r *reader) address(below string, more ...string) string {
 	q := url.Values{"state": {r.declared.id()}, "from": {r.from()}, "type": {r.query("type")}}
 	for pair := range slices.Chunk(more, 2) {

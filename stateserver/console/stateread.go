@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// state is one that a job declares.
+// state is a state that a job declares.
 type state struct{ values.Decoder }
 
 func (s state) uid() string  { return s.Operator.GetUid() }
 func (s state) name() string { return s.Value.GetName() }
 
-// id names it among those of the job.
+// id returns the state's unique name within its job.
 func (s state) id() string { return s.uid() + "/" + s.name() }
 
 func (s state) declaration() string {
@@ -115,7 +115,7 @@ type reader struct {
 	declared state
 }
 
-// batch takes entries and where the next ones begin, "" after the last. It returns whether it wants those.
+// batch receives entries and the position of the next ones, which is "" after the last. It returns whether to continue.
 type batch func(entries []*holdfastv1.StateEntry, next string) (more bool)
 
 // scan reads from a place that an earlier batch has named, or from the beginning.
@@ -148,7 +148,8 @@ func (r *reader) selector(o origin) *holdfastv1.StateSelector {
 	return &holdfastv1.StateSelector{Job: r.id(), OperatorUid: r.declared.uid(), StateName: r.declared.name(), CheckpointId: o.checkpoint}
 }
 
-// scanSnapshot is scan of a directory, whose places are counts of entries. Values come as the job would have them after a restore.
+// scanSnapshot is like scan for a directory, where a position is a count of entries. Values are converted as in a restore into the
+// job.
 func (r *reader) scanSnapshot(path string, keys [][]byte, from string, size int, take batch) error {
 	skip, err := strconv.Atoi(cmp.Or(from, "0"))
 	if err != nil || skip < 0 {
@@ -185,7 +186,7 @@ func (r *reader) scanSnapshot(path string, keys [][]byte, from string, size int,
 	return nil
 }
 
-// get reads one key. Of an operator state each subtask may have it.
+// get reads one key. For an operator state, each subtask may have an entry.
 func (r *reader) get(o origin, typed string) (found []*holdfastv1.StateEntry, err error) {
 	key, err := r.declared.encode(typed)
 	switch {
@@ -207,8 +208,8 @@ func (r *reader) get(o origin, typed string) (found []*holdfastv1.StateEntry, er
 	return slices.DeleteFunc(answer.GetEntries(), func(e *holdfastv1.StateEntry) bool { return !e.GetFound() }), err
 }
 
-// at reads at an origin that a person has named. The latest checkpoint may give way to a newer one meanwhile: then read is called
-// again with that.
+// at calls read for the origin that the user has named. If the latest checkpoint is replaced meanwhile, it calls read again with
+// the newer one.
 func (r *reader) at(from string, read func(origin) error) (origin, error) {
 	const tries = 3
 	for try := 1; ; try++ {

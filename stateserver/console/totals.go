@@ -32,7 +32,7 @@ func (j *job) totalRead() string {
 	return ", " + count(read) + " in total"
 }
 
-// droppedTile also says where.
+// droppedTile returns the tile that counts dropped records and says where they were dropped.
 func (j *job) droppedTile() fact {
 	tile := dropped(j.GetSummary())
 	var places []string

@@ -14,13 +14,13 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// keyTypes are the types of docs/protocol.md (5.9) that a person can type.
+// keyTypes lists the key types of docs/protocol.md (5.9) that a user can type.
 var keyTypes = []string{"string", "int64", "float64", "bool", "json", "bytes"}
 
 // shownLength bounds a key or value on a page, in characters.
 const shownLength = 2000
 
-// hexBytes is what has no type that the console knows, or does not fit its type: 0x and hexadecimal digits.
+// hexBytes shows a value whose type is unknown, or that does not fit its type, as 0x and hexadecimal digits.
 type hexBytes string
 
 // mapEntry is one entry of a map. Keys need not be strings, so a map is a list of these.
@@ -29,14 +29,14 @@ type mapEntry struct {
 	Value any `json:"value"`
 }
 
-// entry is a decoded one, as it is exported.
+// entry is a decoded entry, in the form in which it is exported.
 type entry struct {
-	// Subtask is set of an operator state.
+	// Subtask is set for an operator state.
 	Subtask *uint32 `json:"subtask,omitempty"`
 	Key     any     `json:"key"`
-	// Value is the time and the name of a timer.
+	// For a timer, Value holds its time and name.
 	Value any `json:"value"`
-	// Updated is set of a state with a TTL.
+	// Updated is set for a state with a TTL.
 	Updated string `json:"updated,omitempty"`
 
 	decoded values.Entry
@@ -82,7 +82,8 @@ func fieldCell(v any) cell {
 	return shown(forPages(v))
 }
 
-// forPages makes of a decoded value a string, bool, number, json.RawMessage or hexBytes, or a list of such or of mapEntry. Rows stay as they are.
+// forPages converts a decoded value to a string, bool, number, json.RawMessage or hexBytes, or to a list of those or of mapEntry.
+// Rows are unchanged.
 func forPages(v any) any {
 	switch v := v.(type) {
 	case values.Hex:
@@ -107,7 +108,7 @@ func forPages(v any) any {
 	return v
 }
 
-// encode reads a key that a person has typed, or copied from a page.
+// encode encodes a key that the user has typed, or copied from a page.
 func (s state) encode(key string) ([]byte, error) {
 	if s.TypedAs() != values.String || s.HasPlaces() {
 		return s.EncodeKey(strings.TrimSpace(key))
@@ -121,7 +122,7 @@ func (s state) encode(key string) ([]byte, error) {
 	return s.EncodeKey(key)
 }
 
-// valueText returns a decoded value in one line. Texts within lists and maps are quoted, so that they end where they end.
+// valueText formats a decoded value on one line. Strings within lists and maps are quoted, so that their ends are clear.
 func valueText(v any) string {
 	inner := func(v any) string {
 		if s, ok := v.(string); ok {

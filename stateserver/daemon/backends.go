@@ -24,7 +24,7 @@ func DefaultBackends() (*backend.Registry, error) {
 	return r, nil
 }
 
-// stateOptions gives the backends what the configuration has for them.
+// stateOptions returns the function through which backends read their configuration.
 func stateOptions(c config.State) func(key string) string {
 	return func(key string) string {
 		if key == rocksdb.TransferThreadsOption {
@@ -42,13 +42,13 @@ func (c Config) stateSettings() config.State {
 	}
 	if c.StateOption != nil {
 		n, _ := strconv.ParseUint(c.StateOption(rocksdb.TransferThreadsOption), 10, 32)
-		s.TransferThreads = uint32(n) // 0, which is refused, for what is no number
+		s.TransferThreads = uint32(n) // an invalid number becomes 0, which is refused
 	}
 	return s
 }
 
-// stateDir returns where the backends have their directories. In a directory of the user
-// it is one with a name that nobody else has: the node empties it when it starts.
+// stateDir returns the parent of the backends' directories. Within a user-chosen directory it is a subdirectory with a distinctive
+// name, because the node empties it when it starts.
 func (c Config) stateDir() string {
 	if c.StateDir != "" {
 		return filepath.Join(c.StateDir, "holdfast-state")

@@ -73,8 +73,7 @@ func mainWith(extend func(*Config) error) {
 	}
 }
 
-// command builds the command line around run; started reports whether the
-// configuration was right.
+// command builds the command line around run. started reports whether the configuration was valid.
 func command(run func(context.Context, Config) error) (cmd *cobra.Command, started *bool) {
 	var file string
 	var given *flags.Set
@@ -115,7 +114,8 @@ reports every error in a file.`,
 	return cmd, started
 }
 
-// joinAddress takes the address after --join, which may also be alone: then the library counts what follows a space as an argument.
+// joinAddress picks up the address after --join. The flag may also appear without a value, so the library treats an address after a
+// space as an argument.
 func joinAddress(cmd *cobra.Command, args []string) error {
 	join := cmd.Flags().Lookup("join")
 	if len(args) == 1 && join.Changed && join.Value.String() == join.NoOptDefVal && strings.Contains(args[0], ":") {
@@ -124,7 +124,7 @@ func joinAddress(cmd *cobra.Command, args []string) error {
 	return cobra.NoArgs(cmd, args)
 }
 
-// versionCommand is that of holdfast.
+// versionCommand returns the same version command as holdfast has.
 func versionCommand() *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
@@ -197,7 +197,7 @@ func configure(file string, given []config.FlagValue) (Config, error) {
 	return cfg, nil
 }
 
-// agentName is that of an agent which is given none. It has no dot, so a certificate for *.node.holdfast fits it.
+// agentName returns the default name of an agent. It has no dot, so a certificate for *.node.holdfast fits it.
 func agentName() (string, error) {
 	// The pod of a DaemonSet has another host name after each upgrade, and streams return to an agent by its name. The
 	// whole name counts: some machines are called by their IP address.

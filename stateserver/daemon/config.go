@@ -24,25 +24,25 @@ type Config struct {
 	// DataDir holds the node's identity, log and snapshots. One node a
 	// directory.
 	DataDir string
-	// Name is the node's name in InitialCluster and in what people read.
+	// Name is the node's name in InitialCluster and in messages.
 	Name string
 	// Listen is where clients connect, host:port; port 0 takes a free one.
 	Listen string
 	// ListenSocket is the path of a Unix socket for clients on this machine; empty: none.
 	ListenSocket string
-	// Advertise is the address told to clients; empty: the bound one.
+	// Advertise is the address that is announced to clients. The default is the bound address.
 	Advertise string
 	// PeerListen is where other nodes connect, host:port.
 	PeerListen string
-	// PeerAdvertise is the address told to other nodes; empty: the bound one.
+	// PeerAdvertise is the address that is announced to other nodes. The default is the bound address.
 	PeerAdvertise string
 	// InitialCluster names the first members, as name=host:port of their peer
 	// addresses, joined by commas. Empty: a cluster of this node alone.
 	InitialCluster string
 	// Join makes a new data directory wait to be added to a cluster that runs.
 	Join bool
-	// Agent makes the node a member that never has a vote: it asks for it at JoinAddresses, peer addresses of some
-	// members, whenever it is none, and leaves when it is closed. Needs Join.
+	// Agent makes the node a non-voting member. Whenever it is not a member, it asks to join at JoinAddresses, which are peer
+	// addresses of some members. It leaves when it is closed. Agent requires Join.
 	Agent         bool
 	JoinAddresses []string
 	// InsecureListen allows addresses other than loopback for ports without TLS.
@@ -54,11 +54,11 @@ type Config struct {
 	RESTListen, ConsoleListen string
 	// Tracing says where traces go.
 	Tracing config.Tracing
-	// Pprof serves /debug/pprof/ there too.
+	// Pprof also serves /debug/pprof/ on the metrics port.
 	Pprof bool
 	// TLS has the files that secure the ports.
 	TLS config.TLS
-	// Access says by what the node knows its callers.
+	// Access says how the node authenticates its callers.
 	Access config.Access
 	// Backup is the schedule of backups.
 	Backup config.Backup
@@ -72,50 +72,47 @@ type Config struct {
 	// S3 says where s3:// is.
 	S3 config.S3
 
-	// HeartbeatInterval and SessionTimeout are told to operator processes.
+	// HeartbeatInterval and SessionTimeout are sent to workers.
 	HeartbeatInterval, SessionTimeout time.Duration
-	// ReconnectGrace is how long the process of a broken stream may take to
-	// come back before its subtask is given away.
+	// ReconnectGrace is how long the process of a broken stream may take to reconnect before its subtask is reassigned.
 	ReconnectGrace time.Duration
-	// TakeOverTimeout is how long a new version of a program waits for the cut of the one that works, and StandByTime how long
-	// an older one stands by after the last process of the newest is gone.
+	// TakeOverTimeout is how long a new version of a program waits for the active version's final checkpoint. StandByTime is how
+	// long an older version stands by after the last process of the newest is gone.
 	TakeOverTimeout, StandByTime time.Duration
 	// DrainTimeout is how long a closing node waits for the checkpoints at which its subtasks move.
 	DrainTimeout time.Duration
-	// ScaleUpDelay and ScaleDownDelay are how long a job whose parallelism is that of its slots waits before it gets another one.
+	// ScaleUpDelay and ScaleDownDelay are how long a job whose parallelism follows its slots waits before it is rescaled.
 	ScaleUpDelay, ScaleDownDelay time.Duration
-	// AgentTimeout is how long nothing may be heard of an agent until the leader removes it, and how long one of an older
-	// build holds up a higher cluster version.
+	// AgentTimeout is how long an agent may be silent before the leader removes it. It also limits how long an outdated agent
+	// delays a higher cluster version.
 	AgentTimeout time.Duration
-	// StatusInterval is how often a host tells the leader of its streams.
+	// StatusInterval is how often a host reports its streams to the leader.
 	StatusInterval time.Duration
 	// MaxStreams bounds the streams that clients have open on the node at a time.
 	MaxStreams uint32
 
-	// StateDir is where state backends have their directories, in holdfast-state;
-	// empty: state in DataDir. What they have there is removed when the node starts.
+	// StateDir is the directory whose subdirectory holdfast-state holds the state backends' files. The default is the directory
+	// state in DataDir. The files are removed when the node starts.
 	StateDir string
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
-	// KeepState is how long the state of a job can be had that was ended, or has failed.
+	// KeepState is how long the state of a cancelled or failed job is kept.
 	KeepState time.Duration
 	// StateCacheBytes bounds the memory that each backend takes for its caches.
 	StateCacheBytes int64
-	// StateDiskBytes bounds the files of all jobs on this node. 0: only the reserve for the Raft log does.
+	// StateDiskBytes limits the files of all jobs on this node. With 0, only the reserve for the Raft log limits them.
 	StateDiskBytes int64
 	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
 	NoStandbyCopies bool
 	// MemoryBudget is the memory that all jobs together may use on this node. 0: two thirds of the heap.
 	MemoryBudget int64
-	// SpoolBytes is what a subtask may have put out behind its newest completed
-	// checkpoint. 0: 64 MiB.
+	// SpoolBytes limits a subtask's output since its newest completed checkpoint. 0 means 64 MiB.
 	SpoolBytes int64
 	// SecretsDir has the files that properties of sinks may name; empty: none.
 	SecretsDir string
 	// Publish publishes the output of completed checkpoints. nil: into Kafka.
 	Publish output.PublishFunc
-	// StateOption gives the backends what the configuration has for them; nil:
-	// nothing.
+	// StateOption looks up configuration values for the backends. It may be nil.
 	StateOption func(key string) string
 	// Backends are the state backends that jobs may name beside memory. nil:
 	// DefaultBackends.
@@ -127,8 +124,7 @@ type Config struct {
 	// possible; 0: the highest that the build supports.
 	MaxClusterVersion uint64
 
-	// Clock is read once, as the wall clock, for times that people are shown.
-	// Default: time.Now.
+	// Clock is the wall clock for displayed times. It is read only once. The default is time.Now.
 	Clock func() time.Time
 
 	// Raft holds the timeouts of the replicated log. DataDir, names and
@@ -177,7 +173,7 @@ func FromSettings(n config.Node) Config {
 	}
 }
 
-// settings returns what config.CheckNode looks at.
+// settings returns the settings that config.CheckNode validates.
 func (c Config) settings() config.Node {
 	return config.Node{
 		DataDir: c.DataDir, Name: c.Name, Listen: c.Listen, ListenSocket: c.ListenSocket, Advertise: c.Advertise,
@@ -198,7 +194,7 @@ func (c Config) settings() config.Node {
 	}
 }
 
-// join returns the key of that name.
+// join returns the value of the configuration key join.
 func (c Config) join() string {
 	if len(c.JoinAddresses) > 0 {
 		return strings.Join(c.JoinAddresses, ",")
@@ -206,8 +202,8 @@ func (c Config) join() string {
 	return strconv.FormatBool(c.Join)
 }
 
-// validate checks what can be checked before anything is opened, also for those
-// who use this package without a file or flags.
+// validate checks everything that can be checked before anything is opened. It also protects callers that use this package without
+// a file or flags.
 func (c Config) validate() error {
 	var errs []error
 	for _, conflict := range config.CheckNode(c.settings()) {
@@ -231,8 +227,7 @@ func (c Config) versions() coordinator.Versions {
 	return v
 }
 
-// explain adds to an error of the start what the configuration has to do with
-// it.
+// explain adds the relevant configuration keys to an error from starting the node.
 func (c Config) explain(err error) error {
 	if errors.Is(err, raftstore.ErrClusterVersion) && c.versions() != coordinator.Supported() {
 		return fmt.Errorf("max-cluster-version is %d, remove it if the build supports more: %w", c.MaxClusterVersion, err)

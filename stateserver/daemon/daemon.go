@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/schemes"
 )
 
-// stopStep bounds each step of a closing node that needs only an answer of others.
+// stopStep is the timeout of each shutdown step that only waits for other nodes to answer.
 const stopStep = 5 * time.Second
 
 // Daemon is a running node.
@@ -40,8 +40,8 @@ type Daemon struct {
 	stateLock *os.File
 }
 
-// daemonFile tells tools what runs on a data directory. It is not node.json, the
-// identity that raftstore keeps there and must find again as it left it.
+// daemonFile tells tools which node runs on a data directory. It is separate from node.json, the identity file, which only
+// raftstore may change.
 const daemonFile = "daemon.json"
 
 // nodeFile is the content of daemonFile.
@@ -53,7 +53,7 @@ type nodeFile struct {
 	PeerAddress   string `json:"peer_address"`
 	// MetricsAddress is empty where there is none.
 	MetricsAddress string `json:"metrics_address,omitempty"`
-	// RESTAddress and ConsoleAddress are, too.
+	// RESTAddress and ConsoleAddress are also empty if those ports are off.
 	RESTAddress    string `json:"rest_address,omitempty"`
 	ConsoleAddress string `json:"console_address,omitempty"`
 }
@@ -239,7 +239,7 @@ func Run(ctx context.Context, cfg Config) error {
 	d.warnOfAddress()
 	d.warnOfLoopback()
 	membership := d.store.Membership()
-	if membership != raftstore.WasRemoved { // the server says that it serves nobody
+	if membership != raftstore.WasRemoved { // the server itself logs that a removed node serves nobody
 		cfg.Logger.Info("node is up", "name", cfg.Name, "node", d.NodeID(), "peer", d.PeerAddress(), "data_dir", cfg.DataDir)
 	}
 	if a := d.MetricsAddress(); a != "" {

@@ -41,7 +41,7 @@ func paceCollections() {
 	adjust(usualPercent)
 }
 
-// gcPercent returns the value of GOGC for a heap with so many live bytes, in a process that allocates rate bytes a second.
+// gcPercent returns the value of GOGC for a heap with the given live bytes, in a process that allocates rate bytes per second.
 func gcPercent(live uint64, rate float64) int {
 	if rate < busyRate {
 		return usualPercent

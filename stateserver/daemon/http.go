@@ -28,23 +28,22 @@ const (
 	httpBodyBytes = 64 << 10
 )
 
-// newRegistry makes the registry of one node, with what the process and the Go
-// runtime say of themselves.
+// newRegistry creates the metrics registry of one node, with the collectors for the process and the Go runtime.
 func newRegistry() *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
-// httpPort serves metrics and health, from before the log is opened: a node that
-// waits for the other first members lives, and is not ready.
+// httpPort serves metrics and health. It starts before the log is opened, so that a node that waits for the other initial members
+// is alive but not ready.
 type httpPort struct {
 	lis    net.Listener
 	server *http.Server
 	done   chan struct{}
 	// edge is nil until the node belongs to a cluster.
 	edge atomic.Pointer[stateserver.Server]
-	// waiting: other first members are not there yet.
+	// waiting is set while other initial members are missing.
 	waiting atomic.Bool
 }
 
@@ -97,11 +96,11 @@ func (p *httpPort) alive() (string, error) {
 	return allWell, nil
 }
 
-// allWell is the answer of a node that has nothing to say.
+// allWell is the health answer of a node without any remark.
 const allWell = "ok"
 
-// ready says that a node serves, or that it has done what it can alone and waits for others:
-// an orchestrator that starts one node after the other must not wait for this one then.
+// ready succeeds if the node serves, or if it has done all it can alone and waits for other nodes. An orchestrator that starts
+// nodes one by one must not block on such a node.
 func (p *httpPort) ready() (string, error) {
 	s := p.edge.Load()
 	switch {
@@ -115,7 +114,7 @@ func (p *httpPort) ready() (string, error) {
 	return allWell, s.Ready()
 }
 
-// waits is told that other first members are not there yet.
+// waits records that other initial members are missing.
 func (p *httpPort) waits() {
 	if p != nil {
 		p.waiting.Store(true)
@@ -130,7 +129,7 @@ func (p *httpPort) address() string {
 	return p.lis.Addr().String()
 }
 
-// health answers 200 and what check says, or 503 and the reason in words.
+// health answers 200 with the text from check, or 503 with its error.
 func health(check func() (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -144,7 +143,7 @@ func health(check func() (string, error)) http.Handler {
 	})
 }
 
-// close ends the port; what is not answered soon is cut off.
+// close shuts the port down, and cuts off requests that do not finish soon.
 func (p *httpPort) close() {
 	if p == nil {
 		return

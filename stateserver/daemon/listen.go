@@ -26,8 +26,8 @@ func listenClients(cfg Config) ([]net.Listener, error) {
 	return []net.Listener{port, socket}, nil
 }
 
-// listenSocket listens at a path, for the user and the group of this process. The socket that a
-// killed node left there is replaced; nothing else is.
+// listenSocket listens on a Unix socket that only this process's user and group may use. It replaces a socket left by a killed
+// node, but no other file.
 func listenSocket(path string) (net.Listener, error) {
 	info, err := os.Lstat(path)
 	switch {
@@ -54,8 +54,8 @@ func listenSocket(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// agentAddress returns where other nodes reach an agent that listens on all interfaces: by the one that leads to the members it
-// joins at. Nothing is sent to find out. "" if that is not to be found here.
+// agentAddress returns the address at which other nodes reach an agent that listens on all interfaces: that of the interface which
+// routes to its join addresses. No packet is sent. It returns "" if there is no such interface.
 func agentAddress(cfg Config) string {
 	host, port, err := net.SplitHostPort(cfg.PeerListen)
 	if all := host == "" || net.ParseIP(host).IsUnspecified(); !cfg.Agent || cfg.PeerAdvertise != "" || err != nil || !all || port == "0" {
@@ -74,7 +74,7 @@ func agentAddress(cfg Config) string {
 	return ""
 }
 
-// closeAll closes what the server may have closed.
+// closeAll closes listeners, which the server may already have closed.
 func closeAll(listeners []net.Listener) (err error) {
 	for _, l := range listeners {
 		if closed := l.Close(); !errors.Is(closed, net.ErrClosed) {
@@ -97,8 +97,8 @@ func reachable(bound string, peers func() string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// warnOfLoopback says where a name of this machine leads nowhere else: the hosts files of some
-// distributions give it an address like 127.0.1.1.
+// warnOfLoopback warns if this machine's name resolves to a loopback address. The hosts files of some distributions map it to an
+// address like 127.0.1.1.
 func (d *Daemon) warnOfLoopback() {
 	for key, port := range map[string]struct{ listen, told string }{"listen": {d.cfg.Listen, d.ClientAddress()}, "peer-listen": {d.cfg.PeerListen, d.PeerAddress()}} {
 		host, _, err := net.SplitHostPort(port.listen)
@@ -112,7 +112,7 @@ func (d *Daemon) warnOfLoopback() {
 	}
 }
 
-// warnOfAddress says which address clients get where nobody has chosen one.
+// warnOfAddress logs which address clients get if the user has not chosen one.
 func (d *Daemon) warnOfAddress() {
 	if told := d.ClientAddress(); d.cfg.Advertise == "" && told != d.client.String() {
 		d.cfg.Logger.Warn("advertise is not set and the node listens on all interfaces, so clients are sent to the host name that other nodes use; "+

@@ -13,19 +13,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// memoryLimit is a hard limit of this process: who needs more is killed, or ends by itself.
+// memoryLimit is a hard limit on this process's memory. A process that exceeds it is killed or crashes.
 type memoryLimit struct {
 	bytes int64 // math.MaxInt64: none
-	// by is who sets it: cgroup or RLIMIT_DATA, say.
+	// by names the source of the limit, such as cgroup or RLIMIT_DATA.
 	by string
 }
 
-// goMemoryVariable is Go's own for the limit that its runtime keeps.
+// goMemoryVariable is the variable that sets the Go runtime's memory limit.
 const goMemoryVariable = "GOMEMLIMIT"
 
-// fitMemory makes the node live within the limit of its process, where the user has not
-// decided how, and says so in one line: Go's runtime collects earlier when its limit is near,
-// and the caches of the state backends are a part of what it has.
+// fitMemory adapts the node to the memory limit of its process, unless the user has configured that, and logs one line about it. It
+// makes the Go runtime collect earlier near the limit, and sizes the caches of the state backends as a share of the heap.
 func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	limit := findMemoryLimit("/")
 	if limit.bytes != math.MaxInt64 && os.Getenv(goMemoryVariable) == "" {
@@ -38,8 +37,8 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	log.Info("memory", "limit", mebibytes(limit.bytes), "limited_by", limit.by, "go_limit", mebibytes(debug.SetMemoryLimit(-1)), "budget", mebibytes(cfg.memoryBudget()), "state_cache", mebibytes(cfg.StateCacheBytes))
 }
 
-// heapWithin leaves half of a small limit and 1 GiB of a large one to what Go does not count:
-// stacks of threads, its own tables, and what is allocated until a collection ends.
+// heapWithin returns the heap size for a limit. It leaves half of a small limit, or 1 GiB of a large one, for what Go does not
+// count: thread stacks, its own tables, and allocations during a collection.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
 
 // memoryBudget returns what jobs may use: unless the user has set it, two thirds of the heap. The rest is for the Raft log, for connections, and
@@ -65,7 +64,8 @@ func defaultCache(usual, budget, heap int64) int64 {
 	return min(usual, cacheWithin(heap))
 }
 
-// cacheWithin returns a quarter of the heap: the cache is in it, and what is read and written too.
+// cacheWithin returns the largest cache for a heap, which is a quarter of it. The heap must also hold the data that is being read
+// and written.
 func cacheWithin(heap int64) int64 { return max(heap/4, 1<<20) }
 
 func mebibytes(n int64) string {
@@ -75,8 +75,7 @@ func mebibytes(n int64) string {
 	return strconv.FormatInt(n>>20, 10) + "MiB"
 }
 
-// findMemoryLimit returns the lowest limit that holds for this process. root is that of the file
-// system, but for tests.
+// findMemoryLimit returns the lowest memory limit that applies to this process. root is "/", except in tests.
 func findMemoryLimit(root string) memoryLimit {
 	lowest := memoryLimit{math.MaxInt64, "nothing"}
 	lower := func(bytes int64, by string) {
@@ -108,8 +107,8 @@ func findMemoryLimit(root string) memoryLimit {
 	return lowest
 }
 
-// cgroupLimits looks at a group and at those above it, whose limits hold too. In a container
-// the path may be that of the machine, and then only the root is there.
+// cgroupLimits reads the limits of a cgroup and of its ancestors, which also apply. In a container, the path may be that of the
+// host machine, and then only the root exists.
 func cgroupLimits(mount, group string, files []string, lower func(int64, string)) {
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
 		for _, file := range files {

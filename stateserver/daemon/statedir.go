@@ -22,7 +22,7 @@ func lockStateDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the directory for working state: %w", err)
 	}
-	// Any other error is that of a file system which cannot lock directories, and is no reason not to start.
+	// Any other error comes from a file system that cannot lock directories, which is no reason not to start.
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
 		return nil, errors.Join(fmt.Errorf("another node keeps its working state in %s: give each node a state.directory of its own", dir), f.Close())
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/rest"
 )
 
-// Bounds of the ports for REST and the console. Their answers have none: some are streams without an end.
+// Limits of the ports for REST and the console. Responses have no time limit, because some are endless streams.
 const (
 	webIdleTimeout = 2 * time.Minute
 	webHeaderBytes = 64 << 10
@@ -28,7 +28,7 @@ const (
 	webGrace = 100 * time.Millisecond
 )
 
-// webPorts are those of rest-listen and console-listen; each is nil where its key is not set.
+// webPorts holds the ports of rest-listen and console-listen. Each is nil if its key is not set.
 type webPorts struct{ rest, console *webPort }
 
 // listenWeb binds the ports. Connections wait until serve is called.
@@ -39,7 +39,7 @@ func listenWeb(cfg Config) (*webPorts, error) {
 	if w.rest, err = listenWebPort("rest-listen", cfg.RESTListen, files, cfg.Logger.With("component", "restport")); err != nil {
 		return nil, err
 	}
-	files.CA.Name = "" // without authorities, no certificate is asked for
+	files.CA.Name = "" // without a CA, clients are not asked for a certificate
 	if w.console, err = listenWebPort("console-listen", cfg.ConsoleListen, files, cfg.Logger.With("component", "consoleport")); err != nil {
 		w.close()
 		return nil, err
@@ -145,8 +145,8 @@ func (p *webPort) serve(h http.Handler) {
 	}()
 }
 
-// localNamesOnly keeps out a foreign web page whose host name was made to resolve to this machine: to the browser that
-// is the page's own origin. With TLS the certificate prevents it.
+// localNamesOnly blocks DNS rebinding: a foreign web page whose host name resolves to this machine would count as the same origin.
+// With TLS, the certificate prevents that.
 func localNamesOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.Host)

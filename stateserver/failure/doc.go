@@ -1,3 +1,3 @@
-// Package failure makes the errors that clients and other nodes see: records with a reason, a remedy and an
-// outcome, and the gRPC status of each. Every room of the server may use it, and it uses none.
+// Package failure builds the errors that clients and other nodes see: records with a reason, a remedy and an outcome, and the gRPC
+// status of each. Every package of the server may import it, and it imports none of them.
 package failure

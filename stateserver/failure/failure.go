@@ -114,8 +114,7 @@ func Status(e *holdfastv1.Error) error {
 	return detailed.Err()
 }
 
-// maxStatusText bounds each text of a status, which travels as a header: what
-// repeats a client's own input may be of any length.
+// maxStatusText limits each text of a status, which travels in a header. A text that quotes a client's input could have any length.
 const maxStatusText = 2 << 10
 
 // MaxShownBytes is the most bytes of a client's input that an error message quotes.

@@ -1,4 +1,4 @@
-// Package hosting has the working state of backends on hosts: one State for each subtask whose state is here, how it
-// is restored, cut, written for a checkpoint and read by tools, and what a completed checkpoint has of it. See
-// backend/DESIGN.md, and docs/model for the rules by letter and number.
+// Package hosting manages the working state of backends on hosts. It keeps one State for each subtask whose state is on this node,
+// and restores it, cuts it, writes it to checkpoints and reads it for tools. It also reads completed checkpoints. See
+// backend/DESIGN.md, and docs/model for the numbered rules.
 package hosting

@@ -78,7 +78,8 @@ func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func
 	return true
 }
 
-// checkEdges refuses records for an operator of the subtask's chain that come on no edge any more: nobody could give them to it.
+// checkEdges refuses in-flight records for an operator of the subtask's chain whose edge is gone, since they could not be
+// delivered.
 func (m *States) checkEdges(sub *subject, all []*holdfastv1.InFlight) error {
 	var inputs []coordinator.EdgeView
 	var head string
@@ -125,7 +126,7 @@ func (m *States) readInFlight(ctx context.Context, directoryID string, c *holdfa
 	return snapshots.ReadInFlight(in)
 }
 
-// writeInFlight waits for what is on its way to the subtask at the cut, and writes it; nil: nothing is.
+// writeInFlight waits for the subtask's in-flight records at the cut, and writes them. It returns nil if there are none.
 func (r *Ready) writeInFlight(ctx context.Context, files backend.Files) (*holdfastv1.StateHandle, error) {
 	if r.InFlight == nil {
 		return nil, nil

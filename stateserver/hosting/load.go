@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// loadBytes is about what the keys and values of one LoadState have.
+// loadBytes is the approximate size of the keys and values in one LoadState.
 const loadBytes = raftstore.MaxPayload / 2
 
-// refused is an answer of the log that ends what was tried.
+// refused is a final refusal from the log.
 type refused struct{ e *holdfastv1.Error }
 
 // Error implements error.
@@ -51,7 +51,7 @@ func (m *States) tryFillLog(ctx context.Context, sub *subject) error {
 	return l.send(true)
 }
 
-// loader deals entries out to commands.
+// loader distributes entries over LoadState commands.
 type loader struct {
 	m        *States
 	ctx      context.Context
@@ -82,7 +82,7 @@ func (l *loader) add(e backend.Entry) error {
 	return nil
 }
 
-// section returns the one that an entry goes into: the last, or a new one.
+// section returns the section that an entry goes into: the last one, or a new one.
 func (l *loader) section(e backend.Entry) *holdfastv1.FlushSection {
 	byPartition := l.sub.space.CoPartitioned
 	if n := len(l.sections); n > 0 {
@@ -109,6 +109,6 @@ func (l *loader) send(last bool) error {
 	if e != nil {
 		return refused{e}
 	}
-	// The client reads on this node, which must have it all.
+	// The client reads from this node, which must therefore have applied the whole load.
 	return l.m.node.WaitApplied(l.ctx, index)
 }

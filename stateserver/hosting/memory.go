@@ -13,7 +13,7 @@ import (
 func (m *States) Within(b *budget.Budget, cacheBytes int64) {
 	m.memory = b
 	if b != nil {
-		m.cacheBytes = min(cacheBytes, b.Limit()/2) // a larger cache was the operator's choice, and must leave room for jobs
+		m.cacheBytes = min(cacheBytes, b.Limit()/2) // a larger cache was the administrator's choice, and must leave room for jobs
 	}
 }
 
@@ -43,7 +43,7 @@ func (m *States) chargeCache(name string) {
 	}
 }
 
-// noMemory returns what suspends the job if err says that it does not fit, else nil.
+// noMemory returns the error that suspends the job if err says that the job does not fit into memory, and otherwise nil.
 func noMemory(err error) *holdfastv1.Error {
 	if e, ok := errors.AsType[*budget.Excess](err); ok {
 		return failure.NoMemory(e)

@@ -53,10 +53,9 @@ func (m *States) tryOperatorState(ctx context.Context, sub *subject) ([]*holdfas
 	return out, nil
 }
 
-// operatorStatesBefore gives what the subtasks had of an operator's states, in the order
-// of their indexes; of a parallelism that stays the own part alone, unless there is a
-// union: that all attempts read all parts takes the square of them. done is called when
-// nothing more is asked.
+// operatorStatesBefore returns a function that reads an operator's states in the old subtasks, by index. If the parallelism is
+// unchanged and there is no union state, it reads only the subtask's own part, because all attempts reading all parts is quadratic.
+// The caller calls done when it has finished.
 func (m *States) operatorStatesBefore(ctx context.Context, sub *subject) (old func(declared []coordinator.DeclaredOperatorState) ([]*holdfastv1.OperatorStates, error), done func(), err error) {
 	if sub.restore.From == nil {
 		all, err := m.ownOperatorStates(ctx, sub)
@@ -107,8 +106,7 @@ func (m *States) ownOperatorStates(ctx context.Context, sub *subject) ([]*holdfa
 	return all, nil
 }
 
-// openRestore opens the snapshot that a job was submitted with, if it is still that
-// one.
+// openRestore opens the snapshot that a job was submitted with, and checks that it has not been replaced.
 func (m *States) openRestore(ctx context.Context, sub *subject) (*snapshots.Reader, error) {
 	from := sub.restore.From
 	switch {
@@ -159,7 +157,7 @@ func (m *States) readOperatorState(ctx context.Context, directoryID string, c *h
 	return out, nil
 }
 
-// OperatorStatePart is the operator state of a cut.
+// OperatorStatePart is a subtask's operator state at a checkpoint.
 type OperatorStatePart struct {
 	Packed []byte // nil: the job has none
 	// Declined is why the subtask cannot take part in the checkpoint.

@@ -47,7 +47,7 @@ func (v *view) close() {
 	}
 }
 
-// views are those of a node, the most recently used one first.
+// views holds the open views of a node, the most recently used first.
 type views struct {
 	mu  sync.Mutex
 	all []*view

@@ -28,13 +28,13 @@ const (
 	restoreRetryMax   = 10 * time.Second
 )
 
-// errRestore is a restore that no other try can fix.
+// errRestore is the error of a restore that retrying cannot fix.
 type errRestore struct{ e *holdfastv1.Error }
 
 func (e errRestore) Error() string { return e.e.Message }
 
-// restored opens the state of an attempt and fills it from the restore point. What
-// may heal by itself is tried again until ctx ends; what does not is an errRestore.
+// restored opens the state of an attempt, and fills it from the restore point. It retries transient failures until ctx ends, and
+// returns an errRestore for others.
 func (m *States) restored(ctx context.Context, sub *subject) (backend.State, error) {
 	log := m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "checkpoint", sub.restore.CheckpointID)
 	began := time.Now()

@@ -1,5 +1,5 @@
-// Package authority issues the certificates of a cluster. There are two authorities, so that the certificate of a client can
-// never pass for that of a node, nor the other way round.
+// Package authority issues the certificates of a cluster. There are two CAs, so that a client's certificate can never pass for a
+// node's, or vice versa.
 package authority
 
 import (
@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// The authorities, by the names of their files without .crt and .key.
+// The file names of the two CAs, without .crt and .key.
 const (
 	OfNodes   = "ca"
 	OfClients = "client-ca"
@@ -29,7 +29,7 @@ const Validity = 365 * 24 * time.Hour
 
 const (
 	authorityValidity = 10 * Validity
-	// skew lets machines accept a new certificate whose clocks are a little behind.
+	// skew backdates certificates, so that machines whose clocks are slightly behind accept them.
 	skew = time.Hour
 )
 
@@ -39,7 +39,7 @@ type Authority struct {
 	key  crypto.PrivateKey
 }
 
-// Create makes an authority, and writes NAME.crt and NAME.key into dir.
+// Create creates a CA, and writes NAME.crt and NAME.key into dir.
 func Create(dir, name string) (*Authority, error) {
 	title := map[string]string{OfNodes: "Holdfast nodes", OfClients: "Holdfast clients"}[name]
 	self := &x509.Certificate{
@@ -51,7 +51,7 @@ func Create(dir, name string) (*Authority, error) {
 	return Open(dir, name)
 }
 
-// Open reads an authority that Create has written. The error matches fs.ErrNotExist where dir has none.
+// Open reads a CA that Create has written. The error matches fs.ErrNotExist if dir has none.
 func Open(dir, name string) (*Authority, error) {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"))
 	if err != nil {

@@ -30,7 +30,7 @@ func Replace(path string, content []byte, mode fs.FileMode) error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		_ = os.Remove(f.Name()) // the error that counts is the first
+		_ = os.Remove(f.Name()) // the first error is the one to report
 		return fmt.Errorf("%s cannot be written: %w", path, err)
 	}
 	return nil

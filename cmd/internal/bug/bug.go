@@ -1,5 +1,5 @@
-// Package bug turns a panic into one line for a person, whatever goroutine it is in.
-// Where it was is of use to who mends it, so the stack goes to a file.
+// Package bug turns a panic in any goroutine into a one-line message for the user. The stack trace, which only developers need,
+// goes to a file.
 package bug
 
 import (

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
-// benchProgram has the measurements: what only they need is no part of holdfast.
+// benchProgram is the separate program that holds the benchmarks, which keeps their dependencies out of holdfast.
 const benchProgram = "holdfast-bench"
 
 func (a *app) benchCommand() *cobra.Command {
@@ -41,7 +41,7 @@ this program or in PATH. To build it, run this in a clone of Holdfast:
 				return exit.Errorf(exit.Failure, "the measurements are in %s, which is neither beside this program nor in PATH; "+
 					"`make build-bench` in a clone of Holdfast builds it", benchProgram)
 			}
-			// In place of this process, so that it has the terminal, the signals and the exit code.
+			// Replace this process, so that the benchmark program gets the terminal and the signals, and sets the exit code.
 			err = syscall.Exec(program, append([]string{benchProgram}, args...), os.Environ())
 			return fmt.Errorf("run %s: %w", program, err)
 		},

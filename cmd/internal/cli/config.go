@@ -74,8 +74,8 @@ func (a *app) checkConfig(file string) error {
 	return problemsFound(r)
 }
 
-// checkDirectories adds what a node would say of its roots, and the submission of a job of
-// its directories.
+// checkDirectories adds the problems that a node would report for its roots, and that a submission would report for its
+// directories.
 func checkDirectories(r *config.Result) {
 	if _, err := storage.ParseRoots(r.Config.AllowedRoots()); err != nil && r.IsSet("storage.allowed-roots") {
 		for _, s := range r.Settings() {
@@ -117,7 +117,7 @@ func problemsFound(r *config.Result) error {
 // settingView is one key of `config show -o json`.
 type settingView struct {
 	Key string `json:"key"`
-	// Value is null for a key that follows from others.
+	// Value is null for a key that is derived from other keys.
 	Value   *string           `json:"value"`
 	Derived string            `json:"derived,omitempty"`
 	Source  config.SourceKind `json:"source"`

@@ -33,7 +33,7 @@ type contextView struct {
 	contexts.Context
 }
 
-// changeContexts changes the file and prints a sentence about one of them.
+// changeContexts changes the contexts file, and prints a sentence about the named context.
 func (a *app) changeContexts(name string, change func(*contexts.File) error, sentence string) error {
 	f, err := core.LoadContexts()
 	if err != nil {

@@ -45,7 +45,7 @@ func (a *app) demo(ctx context.Context, cfg demo.Config) error {
 	cfg.Timeline = &demo.Timeline{Out: a.Stdout, Style: a.Style, JSON: a.Format == render.FormatJSON}
 	cfg.Verdict = func(r demo.Result) {
 		if !render.IsTerminal(a.Stdout) || a.Format == render.FormatJSON {
-			_ = render.JSONLine(a.Stdout, r) // a closed stdout: nobody is there to read it
+			_ = render.JSONLine(a.Stdout, r) // nobody is reading a closed stdout
 		}
 	}
 	err := demo.Run(ctx, cfg)

@@ -87,7 +87,7 @@ func Tree() *cobra.Command {
 	return root
 }
 
-// completionCommand takes the place of cobra's own, which has no examples.
+// completionCommand replaces cobra's completion command, which has no examples.
 func (a *app) completionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "completion SHELL", GroupID: core.GroupOther, Short: "Print the completion script for bash, zsh or fish", Args: core.Exactly("SHELL"),

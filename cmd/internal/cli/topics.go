@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// firstScreen is what a person sees who types the name of the program.
+// firstScreen is printed when the program is run without arguments.
 const firstScreen = `holdfast: stateful stream processing over Kafka
 
   holdfast demo                       watch it lose nodes and still count right
@@ -32,7 +32,7 @@ func exitCodesText() string {
 	return codes.String()
 }
 
-// helpTopics are pages of `holdfast help` that are no commands.
+// helpTopics returns the pages of `holdfast help` that are not commands.
 func helpTopics(root *cobra.Command) []*cobra.Command {
 	const stable = `The numbers are part of the interface and do not change. An error is one line on
 stderr: what went wrong, and what to do.`
@@ -100,8 +100,7 @@ func addHelp(root *cobra.Command) {
 	}
 }
 
-// helpAbout prints the help of a command or a topic. cobra's own would print that
-// of the root for a word that is neither, and call it success.
+// helpAbout prints the help of a command or a topic. For an unknown word, cobra would print the root's help and report success.
 func helpAbout(cmd *cobra.Command, words []string) error {
 	about, rest, err := cmd.Root().Find(words)
 	if about == nil {

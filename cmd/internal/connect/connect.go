@@ -1,5 +1,5 @@
-// Package connect calls a cluster by the addresses of some of its nodes. Any
-// node answers any call, so a node that does not is left for the next one.
+// Package connect calls a cluster through the addresses of some of its nodes. Any node can answer any call, so an unresponsive node
+// is skipped.
 package connect
 
 import (
@@ -31,9 +31,9 @@ const (
 	minTry, maxTry = 500 * time.Millisecond, 5 * time.Second
 	// slowTry is for a call that waits for nodes which do not answer.
 	slowTry = 20 * time.Second
-	// roundPause lies between two rounds over all addresses.
+	// roundPause is the pause between two rounds over all addresses.
 	roundPause = 100 * time.Millisecond
-	// viewLimit bounds the question to one node for its own view.
+	// viewLimit is the timeout for asking one node for its own view.
 	viewLimit = time.Second
 )
 
@@ -47,7 +47,7 @@ type Cluster struct {
 	patience  time.Duration
 	// Origin is where the addresses came from, for errors; it may be empty.
 	Origin string
-	// Remedy is what to do where no node answers; "" for the usual advice.
+	// Remedy is the advice to give if no node answers, or "" for the usual advice.
 	Remedy string
 }
 
@@ -208,7 +208,7 @@ func try(ctx context.Context, conn grpc.ClientConnInterface, limit time.Duration
 	return call(ctx, conn)
 }
 
-// again reports whether another node, or the same one later, may do better.
+// again reports whether a retry on another node, or later on the same one, may succeed.
 func again(ctx context.Context, err error) bool {
 	if ctx.Err() != nil {
 		return false
@@ -217,8 +217,7 @@ func again(ctx context.Context, err error) bool {
 	return code == codes.Unavailable || code == codes.DeadlineExceeded
 }
 
-// refused is not nil where every node was reached and TLS is what is wrong, which
-// waiting does not heal.
+// refused returns an error if every node was reached but failed in TLS, which waiting does not fix.
 func (c *Cluster) refused(last error) error {
 	var why error
 	for _, s := range c.secured {
@@ -238,8 +237,8 @@ func (c *Cluster) refused(last error) error {
 	return nil
 }
 
-// preferReason keeps the error that says most: one with a reason of the
-// cluster beats "connection refused" of a dead member.
+// preferReason returns the more informative error. An error with a reason from the cluster beats a dead member's "connection
+// refused".
 func preferReason(a, b error) error {
 	if a != nil && exit.Reason(a) != "" && exit.Reason(b) == "" {
 		return a
@@ -247,9 +246,8 @@ func preferReason(a, b error) error {
 	return b
 }
 
-// explain turns the last error into what a person needs to know. A node that
-// has no leader lets a call wait until its time is over, so the time-out alone
-// does not say why.
+// explain turns the last error into a message for the user. A node without a leader lets calls time out, so the timeout alone does
+// not explain the cause.
 func (c *Cluster) explain(ctx context.Context, last error) error {
 	if exit.Reason(last) != "" {
 		return exit.FromRPC(last)

@@ -13,8 +13,7 @@ import (
 // node is back by then, and waiting longer is useless if no node runs.
 const RefusedGrace = 3 * time.Second
 
-// door is an address, and whether its machine refused the last connection: there is
-// one, and nothing listens.
+// door is an address, with whether its machine refused the last connection, which means that the machine is up but nothing listens.
 type door struct {
 	refused atomic.Bool
 }
@@ -29,13 +28,12 @@ func (d *door) dial(ctx context.Context, address string) (net.Conn, error) {
 	return conn, err
 }
 
-// refusals is how long every address of a cluster has refused, over the tries of one
-// call.
+// refusals tracks how long all addresses of a cluster have refused connections during one call.
 type refusals struct {
 	since time.Time
 }
 
-// over reports whether that was too long. It is asked after each round.
+// over reports whether they have refused for too long. It is called after each round.
 func (r *refusals) over(c *Cluster) bool {
 	if !c.allRefuse() {
 		r.since = time.Time{}

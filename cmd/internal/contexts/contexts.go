@@ -1,5 +1,4 @@
-// Package contexts keeps the clusters that a person works with by name, in a file
-// of the person's configuration directory.
+// Package contexts stores the user's named clusters in a file in the user's configuration directory.
 package contexts
 
 import (
@@ -19,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// Context is one cluster. It has names of files, never their content.
+// Context describes one cluster. It holds the names of credential files, never their content.
 type Context struct {
 	// Address has the client addresses of nodes, comma separated.
 	Address       string `yaml:"address" json:"address"`
@@ -32,7 +31,7 @@ type Context struct {
 
 // File is the content of the contexts file.
 type File struct {
-	// Current is the context that applies by itself, "" for none.
+	// Current is the name of the default context, or "".
 	Current  string             `yaml:"current,omitempty"`
 	Contexts map[string]Context `yaml:"contexts"`
 
@@ -176,7 +175,7 @@ func replace(path string, content []byte) error {
 		err = os.Rename(t.Name(), path)
 	}
 	if err != nil {
-		_ = os.Remove(t.Name()) // the error that counts is the first
+		_ = os.Remove(t.Name()) // the first error is the one to report
 	}
 	return err
 }

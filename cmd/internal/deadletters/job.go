@@ -34,7 +34,7 @@ type Job struct {
 	description *holdfastv1.JobDescription
 	graph       jobview.Graph
 	topics      []topic
-	// dataTimes has how far data time has come in each chain, by its first operator.
+	// dataTimes holds the data time of each chain, by its first operator.
 	dataTimes map[string]int64
 	// Elsewhere lists the directories and tables that get dead letters of the job.
 	Elsewhere []string

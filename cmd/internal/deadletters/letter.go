@@ -51,7 +51,7 @@ func (l Letter) Header(name string) string {
 	return ""
 }
 
-// Unit returns what has failed. Earlier releases did not say it.
+// Unit returns the kind of thing that failed. Letters of earlier releases do not name it.
 func (l Letter) Unit() string { return cmp.Or(l.Header("unit"), "record") }
 
 // Place is the position of a record in Kafka.

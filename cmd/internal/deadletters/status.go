@@ -78,7 +78,7 @@ func (j *Job) repeats(l Letter, topic string) string {
 		return fmt.Sprintf("operator %q may have made several values of the record, of which only one has failed", uid)
 	}
 	undone := j.headOf(l.Header("operator"))
-	ways := map[string]int{} // on which the record reaches an operator
+	ways := map[string]int{} // the number of paths by which the record reaches each operator
 	for _, o := range j.description.GetSpec().GetOperators() {
 		if reads(o, topic) {
 			ways[o.Uid] = 1

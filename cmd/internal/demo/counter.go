@@ -8,8 +8,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 )
 
-// Count returns the operator process of the demo: it counts the words of its topic until ctx
-// ends, as clients/go/examples/checkpoint does.
+// Count is the demo's worker. It counts the words of its topic until ctx ends, as clients/go/examples/checkpoint does.
 func Count(ctx context.Context, brokers []string) error {
 	env := holdfast.GetExecutionEnvironment()
 	env.EnableCheckpointing(time.Second)
@@ -19,7 +18,7 @@ func Count(ctx context.Context, brokers []string) error {
 	return env.Execute(ctx, jobName)
 }
 
-// wordCounter prints each word with its number.
+// wordCounter prints each word with its count.
 type wordCounter struct{ count *holdfast.ValueState[int64] }
 
 // Open implements holdfast.RichFunction.

@@ -23,15 +23,15 @@ import (
 const (
 	nodeCount = 3
 	jobName   = "CheckpointExample"
-	// These are the example program's.
+	// These names match those of the example program.
 	stateUID  = "stateful-mapper"
 	stateName = "CheckpointExample"
 
-	// stepLimit bounds each thing that is waited for.
+	// stepLimit is the timeout of each wait.
 	stepLimit = 30 * time.Second
 	// runLimit bounds the demo up to the verdict.
 	runLimit = 90 * time.Second
-	// poll is the pause between two looks at the cluster.
+	// poll is the interval at which the cluster is polled.
 	poll = 25 * time.Millisecond
 	// callPatience lets a call outlive an election.
 	callPatience = 10 * time.Second
@@ -43,12 +43,12 @@ const (
 type Config struct {
 	// RecordsPerSecond is the rate of the traffic, above 0.
 	RecordsPerSecond float64
-	// Dir keeps everything; empty: a temporary directory.
+	// Dir is the directory for all files. If it is empty, a temporary one is used.
 	Dir string
-	// Keep leaves all running after the verdict until the context ends.
+	// Keep leaves everything running after the verdict, until the context ends.
 	Keep     bool
 	Timeline *Timeline
-	// Verdict is told the result as soon as it is known, once.
+	// Verdict is called once, as soon as the result is known.
 	Verdict func(Result)
 	// User and Host are parts of the output files' names.
 	User, Host string
@@ -156,7 +156,7 @@ func (d *demo) makeDir() (string, error) {
 	}
 	entries, err := os.ReadDir(dir)
 	if err == nil && len(entries) > 0 {
-		// Counts of an earlier run would be judged with this one's.
+		// The counts of an earlier run would be mixed with this run's.
 		return "", fmt.Errorf("%s is not empty; the demo needs a directory of its own", dir)
 	}
 	return dir, err
@@ -192,7 +192,7 @@ func (d *demo) startTraffic(ctx context.Context) (err error) {
 	if d.traffic, err = newTraffic(d.broker.ListenAddrs(), d.cfg.RecordsPerSecond); err != nil {
 		return err
 	}
-	// It goes on past this step, until the drain.
+	// The traffic outlives this step, and runs until the drain.
 	d.traffic.start(context.WithoutCancel(ctx))
 	d.say("%g records a second are written from here on, whatever dies", d.cfg.RecordsPerSecond)
 	if err := d.settle(ctx); err != nil {
@@ -221,7 +221,7 @@ func (d *demo) cleanUp(keepFiles bool) error {
 		d.api.Close()
 	}
 	if d.cluster != nil {
-		// Where the directory stays, the nodes end as they would in service.
+		// If the directory is kept, stop the nodes gracefully.
 		_, err := d.cluster.Stop(d.ownDir)
 		errs = append(errs, err)
 	}

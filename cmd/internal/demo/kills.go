@@ -27,8 +27,7 @@ func view(ctx context.Context, address string) (*holdfastv1.ClusterServiceDescri
 	return connect.View(ctx, conn)
 }
 
-// leader waits until a node says of itself that it leads. not is the name of
-// one that it must not be.
+// leader waits until a node reports that it is the leader. A node with the name not is ignored.
 func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
 	var found nodes.Node
 	err := d.until(ctx, "a leader", func(ctx context.Context) (bool, error) {
@@ -38,7 +37,7 @@ func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
 				continue
 			}
 			v, err := view(ctx, n.ClientAddress)
-			// Of two that say so the one of the newer term is right.
+			// If two nodes claim to lead, the one with the newer term is right.
 			if err == nil && v.GetLeaderId() != "" && v.GetLeaderId() == v.GetNodeId() && v.GetTerm() >= term {
 				found, term = n, v.GetTerm()
 			}
@@ -65,8 +64,7 @@ func (d *demo) nodeName(ctx context.Context, id string) string {
 	return id
 }
 
-// begin notes the time and the traffic of a kill, right before it. job is as
-// it was then.
+// begin records the time and the traffic just before a kill. job is the job's description at that moment.
 func (d *demo) begin(what string, pid int, job *holdfastv1.JobDescription) (*Kill, *gap) {
 	sent, _ := d.traffic.counts()
 	k := &Kill{Killed: what, Pid: pid, at: time.Now(), checkpoint: job.GetSummary().GetLatestCompletedCheckpoint()}
@@ -99,8 +97,8 @@ func (d *demo) flows(ctx context.Context, g *gap) error {
 	})
 }
 
-// recovered waits for a checkpoint that began after all was back, and so for
-// the proof that the new state of things is durable; then it ends the gap.
+// recovered waits for a checkpoint that began after everything was back, which proves that the recovered state is durable. It then
+// ends the gap.
 func (d *demo) recovered(ctx context.Context, k *Kill, g *gap) error {
 	if err := d.settle(ctx); err != nil {
 		return err
@@ -151,8 +149,7 @@ func (d *demo) settle(ctx context.Context) error {
 	})
 }
 
-// killLeader kills the leader, waits for another and for the flow, and starts
-// the node again.
+// killLeader kills the leader, waits for a new one and for records to flow, and restarts the node.
 func (d *demo) killLeader(ctx context.Context) error {
 	old, err := d.leader(ctx, "")
 	if err != nil {

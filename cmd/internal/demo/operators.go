@@ -46,7 +46,7 @@ func (d *demo) startOperators(ctx context.Context) error {
 		Processes: 2, Parallelism: 1, Addresses: d.cluster.Addresses(), Env: withoutTLS(),
 		Logs:    supervise.LogNames{Dir: d.outputDir(), User: d.cfg.User, Job: jobName, Host: d.cfg.Host},
 		Restart: true, MinDelay: 200 * time.Millisecond, MaxDelay: 2 * time.Second, GiveUp: 5, Grace: operatorGrace,
-		// Also one that a person asks to stop is followed by another.
+		// Restart a process even if the user has asked it to stop.
 		Over:   func(context.Context, procs.Exit, int) bool { return false },
 		Report: func(ctx context.Context, id string) error { return jobs.ReportExit(ctx, d.api, id) },
 	})
@@ -83,12 +83,10 @@ func (d *demo) supervise() {
 	bug.Go(func() { w.run(watching) })
 }
 
-// withoutTLS are variables for processes that talk to the nodes of the demo, which
-// have no TLS, whatever the person's other clusters have.
+// withoutTLS returns the variables that turn TLS off for the demo's processes, whatever the user's other clusters use.
 func withoutTLS() []string { return grpctls.Settings{}.Override() }
 
-// describe asks for the job without the patience of a command: the caller asks
-// again.
+// describe asks for the job with a short timeout; the caller retries.
 func (d *demo) describe(ctx context.Context) (*holdfastv1.JobDescription, error) {
 	return jobs.Describe(ctx, d.api, jobName)
 }
@@ -123,8 +121,7 @@ func (d *demo) worker(s *holdfastv1.SubtaskDescription) (supervise.Process, erro
 	return supervise.Process{}, errors.New("no operator process has printed anything")
 }
 
-// until looks again and again until ready says so, the step's limit is over,
-// or the operators have failed.
+// until polls until ready returns true, the step times out, or the workers have failed.
 func (d *demo) until(ctx context.Context, what string, ready func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -146,7 +143,7 @@ func (d *demo) until(ctx context.Context, what string, ready func(context.Contex
 	})
 }
 
-// slowly runs wait and tells what for if it takes more than two seconds.
+// slowly runs wait, and prints what it is waiting for if that takes more than two seconds.
 func (d *demo) slowly(what string, wait func() error) error {
 	ticker := time.NewTicker(2 * time.Second)
 	defer ticker.Stop()

@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
-// Timeline prints what happens with the seconds since the beginning: lines for
-// a person, or one JSON object each.
+// Timeline prints events with the seconds since the start, either as text or as one JSON object each.
 type Timeline struct {
 	Out   io.Writer
 	Style render.Style
@@ -41,25 +40,25 @@ func (t *Timeline) print(event, text, styled string) {
 	fmt.Fprintf(t.Out, "%s  %s\n", t.Style.Dim(fmt.Sprintf("%6.2f s", since.Seconds())), styled)
 }
 
-// say tells a step.
+// say prints a step.
 func (t *Timeline) say(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("step", text, text)
 }
 
-// kill tells what was killed.
+// kill prints what was killed.
 func (t *Timeline) kill(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("kill", "SIGKILL "+text, t.Style.Red("SIGKILL")+" "+t.Style.Bold(text))
 }
 
-// then tells what followed.
+// then prints what followed a kill.
 func (t *Timeline) then(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("then", text, "        "+text)
 }
 
-// good tells what was found to be right, bad what was not.
+// good prints a check that passed, and bad one that failed.
 func (t *Timeline) good(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("good", text, t.Style.Green(text))
@@ -71,7 +70,7 @@ func (t *Timeline) bad(format string, args ...any) {
 	t.print("bad", text, t.Style.Red(render.Wrap(text, columns, len("  0.00 s  "))))
 }
 
-// text prints lines without a time, for people only.
+// text prints lines without a time, except in JSON output.
 func (t *Timeline) text(format string, args ...any) {
 	if t.JSON {
 		return

@@ -22,7 +22,7 @@ const (
 	tick = 5 * time.Millisecond
 )
 
-// vocabulary is what is counted: few enough that every word comes often.
+// vocabulary lists the words that are counted. It is small, so that every word occurs often.
 var vocabulary = []string{
 	"kelp", "reef", "tide", "wave", "foam", "salt", "gull", "crab", "buoy", "mast", "sail", "keel",
 	"helm", "knot", "rope", "dock", "pier", "sand", "surf", "cove", "gale", "eddy", "swell", "shoal",
@@ -81,7 +81,7 @@ func (t *traffic) run(ctx context.Context, stop, done chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		// By the clock, not by ticks: a late tick is made up for.
+		// Follow the clock, not the ticks, to catch up after a late tick.
 		for due := time.Since(began).Seconds() * t.rate; produced < due; produced++ {
 			t.produce(ctx, vocabulary[rand.IntN(len(vocabulary))])
 		}
@@ -89,7 +89,7 @@ func (t *traffic) run(ctx context.Context, stop, done chan struct{}) {
 }
 
 func (t *traffic) produce(ctx context.Context, word string) {
-	// Counted before it is sent, so that no line can come before its count.
+	// Count the word before sending it, so that no output line can precede its count.
 	t.mu.Lock()
 	t.sent[word]++
 	t.total++

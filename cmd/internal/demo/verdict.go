@@ -63,7 +63,7 @@ func (d *demo) drain(ctx context.Context) error {
 	}
 	want, total := d.traffic.counts()
 	d.say("no more records are written, after %d", total)
-	// A count that never comes is for the checker to put in numbers.
+	// If a count never arrives, leave it to the checker to quantify the loss.
 	late := d.until(ctx, "every record to be counted and printed", func(context.Context) (bool, error) {
 		return d.watch.reached(want), d.watch.failure()
 	})
@@ -83,7 +83,7 @@ func (d *demo) drain(ctx context.Context) error {
 	return nil
 }
 
-// check lets a process that shares nothing with the operators judge.
+// check verifies the run in a process that shares no code with the workers.
 func (d *demo) check(ctx context.Context) error {
 	report, err := d.runChecker(ctx)
 	if err != nil {
@@ -134,7 +134,7 @@ func (d *demo) runChecker(ctx context.Context) (*democheck.Report, error) {
 	return report, nil
 }
 
-// typed returns what a person types to run this program.
+// typed returns the command that the user types to run this program.
 func (d *demo) typed() string {
 	self, err := os.Stat(d.holdfast)
 	if err != nil {

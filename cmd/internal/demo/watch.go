@@ -19,9 +19,8 @@ const watchEvery = 5 * time.Millisecond
 // line is what the example prints: time, word and count.
 var line = regexp.MustCompile(`^\S+: \((.*),(\d+)\)$`)
 
-// watcher follows what all operator processes print. Progress is a number that
-// its word has not had before; what is printed again after a rollback is none.
-// Safe for concurrent use.
+// watcher follows the output of all workers. A count that its word has not reached before is progress; a line that is printed again
+// after a rollback is not. Safe for concurrent use.
 type watcher struct {
 	dir string
 
@@ -30,7 +29,7 @@ type watcher struct {
 	rest    map[string][]byte
 	highest map[string]int64
 	lines   int64
-	// repeated are lines whose number had been printed before.
+	// repeated counts the lines whose count had been printed before.
 	repeated int64
 	// grew is when each file got its newest line.
 	grew map[string]time.Time
@@ -38,9 +37,9 @@ type watcher struct {
 	err  error
 }
 
-// gap measures from a kill on.
+// gap measures the interruption after a kill.
 type gap struct {
-	// sent is what had been sent of each word at the kill.
+	// sent holds how often each word had been sent at the kill.
 	sent map[string]int64
 	// longest is the longest time without progress up to now.
 	longest time.Duration
@@ -106,7 +105,7 @@ func (w *watcher) read(path string, now time.Time) error {
 	}
 }
 
-// take takes one line. One that is none is for the checker to tell.
+// take handles one line. The checker reports malformed lines.
 func (w *watcher) take(path, text string, now time.Time) {
 	m := line.FindStringSubmatch(text)
 	if m == nil {
@@ -137,7 +136,7 @@ func (g *gap) progress(word string, n int64, now time.Time) {
 	}
 }
 
-// begin starts to measure; at is when it was killed, sent what was sent then.
+// begin starts a measurement. at is the time of the kill, and sent holds the counts that had been sent by then.
 func (w *watcher) begin(at time.Time, sent map[string]int64) *gap {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -146,8 +145,7 @@ func (w *watcher) begin(at time.Time, sent map[string]int64) *gap {
 	return g
 }
 
-// end stops to measure and tells the longest time without progress. The
-// silence that goes on now counts too.
+// end stops a measurement, and returns the longest time without progress, including the current silence.
 func (w *watcher) end(g *gap) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,6 +1,5 @@
-// Package democheck judges a run of the demo from the outside: it reads the
-// topic, the state and the printed lines anew and shares no code with what
-// counted.
+// Package democheck verifies a run of the demo from the outside. It rereads the topic, the state and the printed lines, and shares
+// no code with the job that counted.
 package democheck
 
 import (
@@ -10,7 +9,7 @@ import (
 
 // Input holds the counts of each word in the topic, in the state and in the printed output.
 type Input struct {
-	// Topic is how often a word stands in the topic.
+	// Topic is how often each word occurs in the topic.
 	Topic map[string]int64
 	// State is the count that the job keeps.
 	State map[string]int64
@@ -32,10 +31,9 @@ type Report struct {
 	Lost int64 `json:"lost"`
 	// DoubleCounted is by how much counts in the state are too high.
 	DoubleCounted int64 `json:"double_counted"`
-	// Reprinted are lines whose number had been printed before: after a
-	// rollback that is right.
+	// Reprinted counts lines whose count had been printed before, which is correct after a rollback.
 	Reprinted int64 `json:"reprinted"`
-	// MissingPrinted and MissingInState are the two ways to be lost.
+	// MissingPrinted and MissingInState count the two kinds of loss.
 	MissingPrinted int64 `json:"missing_printed"`
 	MissingInState int64 `json:"missing_in_state"`
 	// TooHigh are printed numbers that the topic does not bear out.

@@ -176,8 +176,7 @@ func readOutput(in *Input, dir string) error {
 	return nil
 }
 
-// addOutput takes one process's output. What follows the last newline was torn
-// by the process's end and is no line.
+// addOutput adds the output of one process. It ignores a final line without a newline, which the process's end has cut off.
 func addOutput(in *Input, text string) {
 	lines := strings.Split(text, "\n")
 	for _, line := range lines[:len(lines)-1] {
@@ -211,8 +210,7 @@ func parse(line string) (word string, n int64, ok bool) {
 	return rest[:comma], n, err == nil
 }
 
-// checkReplicas asks the cluster to compare its replicas. An answer in which
-// one is missing proves nothing and so is not good.
+// checkReplicas asks the cluster to compare its replicas. The check fails if any replica is missing from the answer.
 func (r *Report) checkReplicas(ctx context.Context, cfg Config, cluster *connect.Cluster) error {
 	var answer *holdfastv1.VerifyReplicasResponse
 	err := cluster.DoSlowly(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {

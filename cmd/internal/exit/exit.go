@@ -1,5 +1,4 @@
-// Package exit holds the documented exit codes of the command line and the
-// one way from an error to a code and a sentence.
+// Package exit holds the documented exit codes of the command line, and converts errors to a code and a message.
 package exit
 
 import (
@@ -42,8 +41,8 @@ func Meanings() []Meaning {
 	}
 }
 
-// Error is a failure with its code. Reason, where there is one, is an
-// ErrorReason name without its prefix; Message is one sentence for a person.
+// Error is a failure with its exit code. Reason, if set, is an ErrorReason name without its prefix. Message is one sentence for the
+// user.
 type Error struct {
 	Code    Code
 	Reason  string

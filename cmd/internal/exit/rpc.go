@@ -123,8 +123,7 @@ func codeOf(reason string, c codes.Code) Code {
 	}
 }
 
-// hints say what to do next where the server, which does not know the command
-// line, does not.
+// hints add advice that the server cannot give, because it does not know the command line.
 var hints = map[string]string{
 	"JOB_NOT_FOUND":        "`holdfast list` shows the jobs",
 	"NO_LEADER":            "`holdfast cluster status` shows the nodes; a majority must run",
@@ -140,10 +139,10 @@ var hints = map[string]string{
 	"PATH_NOT_ALLOWED":     "`holdfast cluster start --allowed-root PATH` allows one on a local cluster",
 }
 
-// jobEnded is JOB_STATE of a job that has ended, whose state can still be had.
+// jobEnded is the hint key for a JOB_STATE error about an ended job whose state is still kept.
 const jobEnded = "JOB_STATE of a job that has ended"
 
-// hintFor returns the reason, or what is known more exactly.
+// hintFor returns the key of the hint for an error: its reason, or a more specific key.
 func hintFor(reason string, st *status.Status) string {
 	for _, d := range st.Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && reason == "JOB_STATE" {

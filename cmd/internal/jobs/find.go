@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// leastBeginning is how many digits of an id stand for a job.
+// leastBeginning is the minimum length of an id prefix that identifies a job.
 const leastBeginning = 4
 
 // Meant returns the id of the job whose id starts with the given word. If there is none, it returns "", and the error may
@@ -48,7 +48,7 @@ func notFound(format string, args ...any) error {
 	return &exit.Error{Code: exit.NotFound, Reason: "JOB_NOT_FOUND", Message: fmt.Sprintf(format, args...)}
 }
 
-// nearest returns the name of a job that a person may have meant, "" if none is near.
+// nearest returns the job name that the user may have meant, or "" if none is similar.
 func nearest(word string, list []*holdfastv1.JobSummary) string {
 	word = strings.ToLower(word)
 	best, least := "", max(2, len(word)/3)+1

@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// operationPoll is the pause between two looks at an operation.
+// operationPoll is the polling interval for an operation.
 const operationPoll = 50 * time.Millisecond
 
 // Call makes one call to JobService on whichever node answers.

@@ -52,7 +52,7 @@ func processWent(c *holdfastv1.Checkpoint) bool {
 		c.GetReason().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST
 }
 
-// outcome waits for the end of an operation. The checkpoint of one that failed is returned, too.
+// outcome waits for the end of an operation. It returns the checkpoint even if the operation failed.
 func outcome(ctx context.Context, c *connect.Cluster, begun Begun, look func(*holdfastv1.Checkpoint)) (*holdfastv1.Checkpoint, error) {
 	for {
 		op, err := Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.GetOperationResponse, error) {
@@ -76,8 +76,7 @@ func outcome(ctx context.Context, c *connect.Cluster, begun Begun, look func(*ho
 	}
 }
 
-// start begins. While a checkpoint is pending, a periodic one mostly, it waits for
-// its turn.
+// start starts an operation. While another checkpoint is pending, usually a periodic one, it waits for its turn.
 func start(ctx context.Context, c *connect.Cluster, begin Begin) (Begun, error) {
 	give := time.Now().Add(c.Patience())
 	for {
@@ -95,8 +94,8 @@ func start(ctx context.Context, c *connect.Cluster, begin Begin) (Begun, error) 
 	}
 }
 
-// failed tells a checkpoint that was aborted from one that stands and whose savepoint
-// was not written.
+// failed returns the error of a failed operation. It distinguishes an aborted checkpoint from a completed one whose savepoint was
+// not written.
 func failed(id uint64, op *holdfastv1.GetOperationResponse) error {
 	c := op.GetCheckpoint()
 	if c.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {

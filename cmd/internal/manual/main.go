@@ -1,5 +1,5 @@
-// Command manual writes the man pages and completion scripts of holdfast and holdfastd into a directory, laid out as
-// /usr/share is. They are made of the commands' own help and of the keys of the configuration, so they say the same.
+// Command manual writes the man pages and completion scripts of holdfast and holdfastd into a directory with the layout of
+// /usr/share. It generates them from the commands' help and the configuration keys, so they always agree.
 package main
 
 import (
@@ -48,7 +48,7 @@ func run(args []string) error {
 	return nil
 }
 
-// files returns all that is written, by their paths.
+// files returns the contents of all generated files, by path.
 func files(date time.Time) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	holdfast, holdfastd := cli.Tree(), daemon.Tree()

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-// page is a man page in the making.
+// page is a man page under construction.
 type page struct {
 	name    string
 	section int
@@ -25,8 +25,8 @@ func (p *page) roff(date time.Time) []byte {
 
 var escapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "^", `\(ha`)
 
-// escape keeps a line as it is: roff takes nothing of it for a request, and makes no typographic signs of what a
-// reader copies into a shell.
+// escape protects a line from roff, so that nothing in it is taken for a request, or turned into typographic characters that a
+// shell would not understand.
 func escape(line string) string {
 	if line = escapes.Replace(line); strings.HasPrefix(line, ".") {
 		return `\&` + line
@@ -38,7 +38,7 @@ func (p *page) heading(title string) {
 	fmt.Fprintf(&p.body, ".SH %s\n", escape(strings.ToUpper(title)))
 }
 
-// text adds help as commands have it: paragraphs, and tables, whose lines begin with a space and stay as they are.
+// text adds a command's help text. Lines that begin with a space form a table, and are left unchanged.
 func (p *page) text(help string) {
 	for block := range strings.SplitSeq(strings.Trim(help, "\n"), "\n\n") {
 		if written := p.body.String(); !strings.HasPrefix(written[strings.LastIndex(strings.TrimSuffix(written, "\n"), "\n")+1:], ".SH") {
@@ -70,7 +70,7 @@ func (p *page) item(term, argument, meaning string) {
 	fmt.Fprintf(&p.body, "\n%s\n", escape(strings.Join(strings.Fields(meaning), " ")))
 }
 
-// seeAlso ends the page with others, each like holdfast(1).
+// seeAlso ends the page with references to other pages, written like holdfast(1).
 func (p *page) seeAlso(others ...string) {
 	p.heading("See also")
 	p.text(strings.Join(others, ", "))

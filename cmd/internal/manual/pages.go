@@ -13,7 +13,7 @@ import (
 
 func pageName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
 
-// commandPages are those of a command and of all below it. Topics of the help are sections of the first one.
+// commandPages returns the pages of a command and of all its subcommands. Help topics become sections of the first page.
 func commandPages(cmd *cobra.Command) []*page {
 	p := commandPage(cmd, 1)
 	pages := []*page{p}
@@ -47,7 +47,7 @@ func daemonPage(cmd *cobra.Command) *page {
 	return p
 }
 
-// commandPage has what the help of a command has.
+// commandPage returns the page with the help of one command.
 func commandPage(cmd *cobra.Command, section int) *page {
 	p := &page{name: pageName(cmd), section: section, summary: cmd.Short}
 	p.heading("Synopsis")

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// fileName is where a cluster's directory says what belongs to it.
+// fileName is the file that describes a local cluster, in its directory.
 const fileName = "cluster.json"
 
-// fileVersion rises when an older program would misread the file: 2 has TLS,
-// without which its nodes would not find each other.
+// fileVersion rises when an older program would misread the file. Version 2 added TLS, without which the nodes would not reach each
+// other.
 const fileVersion = 2
 
 type file struct {
@@ -26,7 +26,7 @@ type file struct {
 	AllowedRoots []string `json:"allowed_roots,omitempty"`
 	// DataRoots are passed to the nodes as connector.allowed-roots.
 	DataRoots []string `json:"data_roots,omitempty"`
-	// Replaced is the context that was the current one before this cluster was.
+	// Replaced is the context that was current before this cluster became current.
 	Replaced string `json:"replaced_context,omitempty"`
 	Nodes    []Node `json:"nodes"`
 }
@@ -38,7 +38,7 @@ type Node struct {
 	PeerAddress   string `json:"peer_address"`
 	// Joined says that the node was added later: it is not among the first members.
 	Joined bool `json:"joined,omitempty"`
-	// Pid of the process that was started last; 0 if it was ended since.
+	// Pid is the id of the most recently started process, or 0 if it has been stopped.
 	Pid int `json:"pid"`
 
 	dir string
@@ -76,8 +76,8 @@ func (c *Cluster) load() error {
 	return nil
 }
 
-// check refuses what no program writes: data would be looked for elsewhere than
-// below the directory, and signals would go to whole groups of processes.
+// check refuses a file with invalid names or pids, which would point outside the directory, or send signals to whole process
+// groups.
 func (f file) check() error {
 	seen := map[string]bool{}
 	for _, n := range f.Nodes {
@@ -111,8 +111,7 @@ func (c *Cluster) save() error {
 	return os.Rename(path+".new", path)
 }
 
-// locked runs f with the file as it is now and writes it back. Other processes
-// that do so with the same directory wait.
+// locked reads the file, runs f, and writes the file back, all under a lock that excludes other processes.
 func (c *Cluster) locked(f func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,7 +132,7 @@ func (c *Cluster) locked(f func() error) error {
 	return c.save()
 }
 
-// find takes n1 or 1.
+// find returns the node with a name such as n1 or 1.
 func (c *Cluster) find(name string) (*Node, error) {
 	var names []string
 	for i := range c.nodes {

@@ -1,7 +1,6 @@
-// Package nodes runs the nodes of a cluster as processes of this machine, all
-// in one directory: cluster.json (names, addresses, pids), <name>/ (data),
-// logs/<name>.log, checkpoints/ and savepoints/. The directory is the truth; any number of programs may work
-// with it.
+// Package nodes runs the nodes of a cluster as processes of this machine, all in one directory: cluster.json (names, addresses,
+// pids), <name>/ (data), logs/<name>.log, checkpoints/ and savepoints/. All state is in the directory, so any number of programs
+// may use it.
 package nodes
 
 import (
@@ -30,7 +29,7 @@ type Cluster struct {
 	dir string
 	// Bound makes the nodes die with this process; see procs.Spec.
 	Bound bool
-	// Flags are given to each node that is started, beside its own.
+	// Flags are passed to each node that is started, in addition to its own flags.
 	Flags []string
 	// NoCheckpointDir keeps the nodes from giving CheckpointDir to jobs, so a job that names nothing has its state in the log.
 	NoCheckpointDir bool
@@ -92,15 +91,14 @@ func at(dir string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	// One spelling, because processes are known by their data directory.
+	// Resolve links, because processes are recognized by the path of their data directory.
 	if real, err := filepath.EvalSymlinks(abs); err == nil {
 		abs = real
 	}
 	return &Cluster{dir: abs, children: map[string]*procs.Process{}}, nil
 }
 
-// layOut writes the first cluster.json. A link, not a rename, puts it in
-// place: of two that start at the same time one wins.
+// layOut writes the first cluster.json. It uses a link instead of a rename, so that only one of two concurrent starts wins.
 func (c *Cluster) layOut(n, basePort int, tlsDir string) error {
 	path := filepath.Join(c.dir, fileName)
 	if _, err := os.Stat(path); err == nil {

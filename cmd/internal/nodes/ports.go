@@ -15,8 +15,8 @@ const (
 	portUntil = 19000
 )
 
-// peerPortStep is the distance of a node's peer port from its client port,
-// where --base-port is given: with 7070 as the server's own defaults.
+// peerPortStep is the distance between a node's client port and its peer port if --base-port is given. With 7070 this gives the
+// server's default ports.
 const peerPortStep = 10
 
 // addresses chooses client and peer addresses of n nodes on the loopback
@@ -40,7 +40,7 @@ func addresses(n, base int) (client, peer []string, err error) {
 }
 
 func freeAddresses(n int) (client, peer []string, err error) {
-	// All are held until the last is found, so that none is given out twice.
+	// Keep all listeners open until the last port is found, so that no port is chosen twice.
 	var held []net.Listener
 	defer func() {
 		for _, l := range held {

@@ -35,7 +35,7 @@ func (c *Cluster) checkpointEnv() []string {
 	return []string{config.Variable(key) + "=" + c.CheckpointDir()}
 }
 
-// checkRoot refuses what a node would refuse, or would read as two roots.
+// checkRoot refuses a URL that a node would refuse, or would read as two roots.
 func checkRoot(url string) error {
 	if _, err := storage.ParseLocation(url); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
-// servingPoll is the pause between two looks at a node's health.
+// servingPoll is the polling interval for a node's health.
 const servingPoll = 20 * time.Millisecond
 
 // Start starts those of the named nodes that are not running, or all if none is named, using the server program at binary.

@@ -20,8 +20,8 @@ const (
 	clientKey  = "client.key"
 )
 
-// checkTLSDir tells which files a cluster of n nodes misses, and makes the name
-// absolute: the nodes are started again from elsewhere.
+// checkTLSDir reports the files that a cluster of n nodes lacks. It returns the absolute path, because the nodes may be restarted
+// from another directory.
 func checkTLSDir(dir string, n int) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -34,7 +34,7 @@ func checkTLSDir(dir string, n int) (string, error) {
 	return abs, mustHave(abs, want)
 }
 
-// checkCertificate tells what a node that is added misses. Where the authority is at hand it is issued.
+// checkCertificate checks that a new node has a certificate, and issues one if the CA is available.
 func (c *Cluster) checkCertificate(node string) error {
 	if c.tlsDir == "" {
 		return nil
@@ -68,7 +68,7 @@ func mustHave(dir string, want []string) error {
 	return exit.Errorf(exit.Usage, "--tls-dir %s has no %s; it must contain %s", dir, strings.Join(missing, ", "), strings.Join(want, ", "))
 }
 
-// tlsArgs returns a node's flags of TLS: the certificate of a node serves both ports.
+// tlsArgs returns a node's TLS flags. One certificate serves both of its ports.
 func (c *Cluster) tlsArgs(node string) []string {
 	if c.tlsDir == "" {
 		return nil

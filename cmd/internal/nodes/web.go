@@ -17,7 +17,7 @@ type daemonFile struct {
 	ConsoleAddress string `json:"console_address"`
 }
 
-// daemonFile is that of the node's last start; empty if there was none.
+// daemonFile reads the file of the node's last start. The result is empty if the node never started.
 func (n Node) daemonFile() (f daemonFile) {
 	raw, err := os.ReadFile(filepath.Join(n.DataDir(), "daemon.json"))
 	if err != nil || json.Unmarshal(raw, &f) != nil {
@@ -26,7 +26,7 @@ func (n Node) daemonFile() (f daemonFile) {
 	return f
 }
 
-// webArgs open REST and the console where the node had them before, so that an open page finds it again.
+// webArgs returns the flags that open REST and the console at their previous addresses, so that an open page finds the node again.
 func (n Node) webArgs() []string {
 	before := n.daemonFile()
 	return []string{"--rest-listen", freeAgain(before.RESTAddress), "--console-listen", freeAgain(before.ConsoleAddress)}

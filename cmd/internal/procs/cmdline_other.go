@@ -15,5 +15,5 @@ func commandLine(pid int) ([]string, error) {
 	return strings.Fields(string(out)), err
 }
 
-// exiting cannot be seen without /proc.
+// exiting always returns false, because that state is not visible without /proc.
 func exiting(int) bool { return false }

@@ -30,8 +30,7 @@ func Signal(pid int, arg string, sig syscall.Signal) error {
 	return syscall.Kill(pid, sig)
 }
 
-// pollEvery is how often a process that is no child is looked at: nobody tells
-// of its end.
+// pollEvery is the polling interval for a process that is not a child, whose exit is not signalled.
 const pollEvery = 10 * time.Millisecond
 
 // WaitGone waits until Is(pid, arg) is false and every thread has ended. It returns an error if that takes longer than
@@ -64,7 +63,7 @@ func End(pid int, arg string, hard bool, grace time.Duration) error {
 	return WaitGone(pid, arg, grace)
 }
 
-// ended sorts the outcome of a signal: gone is done without an error.
+// ended interprets the result of sending a signal. A process that is already gone counts as ended, without an error.
 func ended(err error) (bool, error) {
 	if errors.Is(err, ErrNotOurs) || errors.Is(err, syscall.ESRCH) {
 		return true, nil

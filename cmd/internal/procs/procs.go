@@ -1,6 +1,5 @@
-// Package procs starts processes, watches them and ends them by pid. A process
-// that somebody else may have started is signalled only after its command line
-// has been looked at: a pid alone may belong to another program by now.
+// Package procs starts processes, watches them and ends them by pid. It checks the command line of a process that another program
+// may have started before signalling it, because the pid may have been reused.
 package procs
 
 import (
@@ -87,8 +86,8 @@ func Start(spec Spec) (*Process, error) {
 // identityLimit is far more than exec needs to put the arguments in place.
 const identityLimit = time.Second
 
-// awaitIdentity waits until the process has its command line, by which Is
-// knows it: a start returns in the middle of exec, when it has none yet.
+// awaitIdentity waits until the process has its command line, by which Is recognizes it. Starting a process returns in the middle
+// of exec, before that is so.
 func (p *Process) awaitIdentity() {
 	deadline := time.Now().Add(identityLimit)
 	for p.Alive() && time.Now().Before(deadline) {

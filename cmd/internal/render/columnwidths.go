@@ -7,8 +7,7 @@ import (
 )
 
 const (
-	// shortID is how much of an id of 32 digits tells it from others on a terminal. Commands
-	// take the beginning of one.
+	// shortID is how many of an id's 32 digits a narrow terminal shows. Commands accept such a prefix.
 	shortID = 8
 	// leastCell is the width down to which a column is cut.
 	leastCell = 10
@@ -16,9 +15,8 @@ const (
 
 var idRE = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// fit returns the lines of the table and the widths of its columns. Where the terminal is
-// narrower ids are shortened, then columns are left out that can be spared, then the
-// widest are cut.
+// fit returns the lines of the table and the widths of its columns. To fit a narrow terminal, it first shortens ids, then drops
+// optional columns, and then truncates the widest columns.
 func (t *Table) fit() (lines [][]string, widths []int) {
 	lines = append([][]string{t.Header}, t.Rows...)
 	widths = widthsOf(lines)
@@ -92,7 +90,7 @@ func without(lines [][]string, column int) [][]string {
 	return out
 }
 
-// cut shortens a text and says so.
+// cut truncates a text, and marks the truncation.
 func cut(text string, width int) string {
 	if utf8.RuneCountInString(text) <= width {
 		return text

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 )
 
-// quiet is how long something may take without a word.
+// quiet is how long a wait may last before progress is shown.
 const quiet = 2 * time.Second
 
 // Progress shows what a command is waiting for once the wait exceeds two seconds: as one updating line on a terminal, and

@@ -1,5 +1,4 @@
-// Package render prints results as tables for people or JSON for programs,
-// and progress while something takes its time.
+// Package render prints results as tables for people or JSON for programs, and shows progress during long waits.
 package render
 
 import (
@@ -36,10 +35,10 @@ func ParseFormat(s string) (Format, error) {
 type Table struct {
 	Header []string
 	Rows   [][]string
-	// Style colours the header and the words that stand for a condition.
+	// Style colours the header and the status words.
 	Style Style
-	// Width is that of the terminal, 0 without one. Spare are the headers of the columns
-	// that are left out first where the table is wider.
+	// Width is the width of the terminal, or 0 without one. Spare lists the headers of the columns that are dropped first if the
+	// table is too wide.
 	Width int
 	Spare []string
 }

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Size returns the size of a terminal in characters; 0, 0 where w is none or does not know.
+// Size returns the size of a terminal in characters, or 0, 0 if w is not a terminal or its size is unknown.
 func Size(w io.Writer) (columns, rows int) {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -22,9 +22,8 @@ func Size(w io.Writer) (columns, rows int) {
 	return int(size.Col), int(size.Row)
 }
 
-// Wrap breaks a text between words, so that no line is longer than width where the lines
-// after the first are indented. A command in backquotes is one word. Width 0 leaves the text
-// as it is.
+// Wrap breaks a text between words so that no line, including the indent of later lines, is longer than width. A command in
+// backquotes counts as one word. Width 0 leaves the text unchanged.
 func Wrap(text string, width, indent int) string {
 	if width <= indent+10 {
 		return text

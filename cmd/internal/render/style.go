@@ -37,7 +37,7 @@ func (s Style) Green(text string) string { return s.wrap("32", text) }
 // Yellow marks something that needs attention.
 func (s Style) Yellow(text string) string { return s.wrap("33", text) }
 
-// words are the conditions that tables and sentences name.
+// words maps the status words in tables and sentences to their colours.
 var words = map[string]func(Style, string) string{
 	"RUNNING": Style.Green, "FINISHED": Style.Green, "COMPLETED": Style.Green, "leader": Style.Green, "follower": Style.Green,
 	"CREATED": Style.Yellow, "RESTARTING": Style.Yellow, "SUSPENDED": Style.Yellow, "PENDING": Style.Yellow, "WAITING": Style.Yellow,

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 )
 
-// maxMachines is how many first members a cluster may have.
+// maxMachines is the maximum number of initial members of a cluster.
 const maxMachines = 15
 
 // Machines describes a cluster with one node on each of several machines.

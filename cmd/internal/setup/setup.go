@@ -1,4 +1,4 @@
-// Package setup writes what a cluster with TLS and rights needs before its first start.
+// Package setup writes the files that a cluster with TLS and permissions needs before its first start.
 package setup
 
 import (
@@ -18,7 +18,7 @@ import (
 // Administrators is the group of the first user. The nodes' configuration gives it the role administer.
 const Administrators = "administrators"
 
-// What lies in the directory of a cluster.
+// The names of the files in a cluster's directory.
 const (
 	// TLSDir is the directory with the certificate authorities and the files that the following constants name.
 	TLSDir = "tls"
@@ -29,8 +29,8 @@ const (
 	TokensFile = "tokens.yaml"
 )
 
-// Begin makes dir, which must be new or empty, with the authorities and the credentials of the first administrator. It returns
-// the authority of the nodes.
+// Begin fills dir, which must be new or empty, with the CAs and the credentials of the first administrator. It returns the CA of
+// the nodes.
 func Begin(dir, admin string) (*authority.Authority, error) {
 	if entries, err := os.ReadDir(dir); len(entries) > 0 {
 		return nil, exit.Errorf(exit.Refused, "%s is not empty, and an authority is never replaced; name another --dir, or start the cluster in it with `holdfast cluster start --dir %s`", dir, dir)
@@ -41,7 +41,7 @@ func Begin(dir, admin string) (*authority.Authority, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := os.Mkdir(tls, 0o700); err != nil { // of two at a time one fails here
+	if err := os.Mkdir(tls, 0o700); err != nil { // of two concurrent calls, one fails here
 		return nil, err
 	}
 	if err := os.WriteFile(filepath.Join(dir, ".gitignore"), []byte("# Private keys are in here.\n*\n"), 0o644); err != nil {

@@ -26,7 +26,7 @@ func (c Counts) Any() bool { return c != Counts{} }
 func Merge(a, b Entries, differs func(before, after *holdfastv1.StateEntry) error) (n Counts, err error) {
 	before, after := a.Next(), b.Next()
 	for before != nil || after != nil {
-		// An end that is an error is no end.
+		// Do not mistake a read error for the end of the entries.
 		if before == nil && a.Err() != nil || after == nil && b.Err() != nil {
 			break
 		}
@@ -56,7 +56,7 @@ func Merge(a, b Entries, differs func(before, after *holdfastv1.StateEntry) erro
 	return n, b.Err()
 }
 
-// compare puts what is there before what is not.
+// compare orders two entries. A nil entry sorts last.
 func compare(a, b *holdfastv1.StateEntry) int {
 	switch {
 	case a == nil:
@@ -67,7 +67,7 @@ func compare(a, b *holdfastv1.StateEntry) int {
 	return cmp.Or(cmp.Compare(a.GetKeyGroup(), b.GetKeyGroup()), bytes.Compare(place(a), place(b)))
 }
 
-// place returns what an entry is in order by.
+// place returns the sort key of an entry.
 func place(e *holdfastv1.StateEntry) []byte {
 	if part := e.GetPart(); len(part) > 0 {
 		return part

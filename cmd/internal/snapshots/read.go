@@ -1,5 +1,4 @@
-// Package snapshots reads checkpoints and savepoints that lie in directories, by
-// whichever node answers.
+// Package snapshots reads checkpoints and savepoints from their directories, through any node that answers.
 package snapshots
 
 import (
@@ -19,8 +18,8 @@ import (
 )
 
 const (
-	// openLimit is how long a node may take for the first entries: of a snapshot of
-	// a backend's own it may have to fetch files.
+	// openLimit is how long a node may take to send the first entries. For a backend's native snapshot it may have to fetch files
+	// first.
 	openLimit = 5 * time.Minute
 	// verifyLimit bounds reading every file.
 	verifyLimit = 12 * time.Hour

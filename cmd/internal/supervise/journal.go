@@ -109,7 +109,7 @@ func Runs(dir string) ([]Run, error) {
 		}
 		var r Run
 		raw, err := os.ReadFile(filepath.Join(dir, e.Name()))
-		// One that another run has just removed, or that is damaged, has nothing to tell.
+		// Skip a journal that is damaged, or that another run has just removed.
 		if err == nil && json.Unmarshal(raw, &r) == nil && r.SubmissionID+".json" == e.Name() {
 			runs = append(runs, r)
 		}

@@ -102,7 +102,7 @@ func createNew(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o644)
 }
 
-// clean makes one part of a file name of any text.
+// clean turns any text into a safe part of a file name.
 func clean(s string) string {
 	if s == "" {
 		return "unknown"

@@ -13,12 +13,12 @@ func (s *Supervisor) readyFile(slot int) string {
 	return filepath.Join(s.cfg.ReadyDir, strconv.Itoa(slot))
 }
 
-// readyEnvironment gives each process a file of its own: of one file, or one port, they could not all have it.
+// readyEnvironment gives each process its own readiness file, since they cannot share one file or port.
 func (s *Supervisor) readyEnvironment(slot int) []string {
 	if s.cfg.ReadyDir == "" {
 		return nil
 	}
-	_ = os.Remove(s.readyFile(slot)) // that of a process that was killed
+	_ = os.Remove(s.readyFile(slot)) // a killed process may have left the file behind
 	return []string{readiness.FileVariable + "=" + s.readyFile(slot), readiness.AddressVariable + "="}
 }
 

@@ -33,36 +33,31 @@ type Config struct {
 	Parallelism int
 	JobName     string
 	Logs        LogNames
-	// Restart is whether a process that failed is followed by another.
+	// Restart is set if a failed process is restarted.
 	Restart bool
-	// MinDelay and MaxDelay bound the pause before a restart. It doubles with
-	// each failure that follows soon on the last start.
+	// MinDelay and MaxDelay limit the pause before a restart. The pause doubles with each failure that comes soon after a start.
 	MinDelay, MaxDelay time.Duration
-	// GiveUp ends the run after this many ends in a row of processes that
-	// lived less than steady; 0: never.
+	// GiveUp ends the run after this many consecutive processes have each lived for less than steady. 0 means never.
 	GiveUp int
-	// Over is asked when a process has ended, with the number of its ends in a
-	// row; true means that none is needed in its place. nil: one that ended
-	// with exit code 0 was the last, one that failed was not.
+	// Over is called when a process has ended, with the number of consecutive ends in its slot. It returns true if no replacement
+	// is needed. If Over is nil, only failed processes are replaced.
 	Over func(ctx context.Context, exit procs.Exit, ends int) bool
 	// Grace is the time between SIGTERM and SIGKILL.
 	Grace time.Duration
 	// Report tells the cluster that a process is gone. It may be slow.
 	Report func(ctx context.Context, processID string) error
-	// Event is told what happens, one call at a time.
+	// Event is called for each event, one call at a time.
 	Event func(Event)
-	// ReadyDir is where the processes say that they are ready, for Ready; "": they do not.
+	// ReadyDir is the directory in which the processes report their readiness, for Ready. If it is "", they do not.
 	ReadyDir string
 	// Stdout and Stderr, if set, get a copy of the processes' output files.
 	Stdout, Stderr io.Writer
 }
 
-// steady is how long a process must live for its failure not to count as one
-// of a row.
+// steady is how long a process must live to reset the count of consecutive failures.
 const steady = 10 * time.Second
 
-// One report of an exit takes at most reportLimit, and lastReportLimit where a
-// person waits for the end of the run.
+// Reporting an exit takes at most reportLimit, or lastReportLimit if the user is waiting for the run to end.
 const (
 	reportLimit     = 10 * time.Second
 	lastReportLimit = 2 * time.Second
@@ -90,8 +85,7 @@ type Event struct {
 
 // Process is one running operator process.
 type Process struct {
-	// Slot counts the places from 0; a restarted process takes its
-	// predecessor's.
+	// Slot numbers the processes from 0. A restarted process takes its predecessor's slot.
 	Slot      int
 	Pid       int
 	ProcessID string
@@ -109,7 +103,7 @@ type Supervisor struct {
 	mu      sync.Mutex
 	running map[int]Process
 	handles map[int]*procs.Process
-	// stopping lets no process start any more.
+	// stopping prevents further processes from starting.
 	stopping bool
 	reports  sync.WaitGroup
 	eventMu  sync.Mutex
@@ -151,7 +145,7 @@ func (s *Supervisor) Processes() []Process {
 func (s *Supervisor) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	// However Run is left, nothing it started is left behind.
+	// Whichever way Run returns, it leaves nothing running.
 	defer s.reports.Wait()
 	stopped := context.AfterFunc(ctx, bug.Guarded(s.stop))
 	defer stopped()
@@ -170,7 +164,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	return nil
 }
 
-// keep runs one slot: a process, and another when it has ended too early.
+// keep runs the process of one slot, and restarts it when it ends too early.
 func (s *Supervisor) keep(ctx context.Context, slot int) error {
 	delay, ends := s.cfg.MinDelay, 0
 	for ctx.Err() == nil {
@@ -227,7 +221,7 @@ func (s *Supervisor) one(slot int) (procs.Exit, error) {
 	return handle.Exit(), nil
 }
 
-// start returns no handle when the supervisor stops.
+// start starts the process of a slot. It returns no handle if the supervisor is stopping.
 func (s *Supervisor) start(slot int) (*procs.Process, Process, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -270,7 +264,7 @@ func (s *Supervisor) environment(processID string) []string {
 	return env
 }
 
-// report runs beside everything else: a restart does not wait for it.
+// report reports an exit in the background, so that a restart does not wait for it.
 func (s *Supervisor) report(p Process) {
 	if s.cfg.Report == nil {
 		return

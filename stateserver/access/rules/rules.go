@@ -1,4 +1,4 @@
-// Package rules says what rules of access mean and which are valid. Nodes and the command line share it.
+// Package rules defines the meaning and the validity of access rules. Nodes and the command line share it.
 package rules
 
 import (
@@ -18,7 +18,7 @@ import (
 // Any is the pattern that matches everything.
 const Any = "*"
 
-// Bounds of rules: all of them are one entry of the log.
+// Limits on the rules, which must all fit into one log entry.
 const (
 	// MaxGrants is the most grants that a cluster keeps, counting roles, secrets and places together.
 	MaxGrants = 2000

@@ -19,18 +19,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 )
 
-// minLength is that of a token that is written into the file as it is. Nothing slows down guessing.
+// minLength is the minimum length of a token that the file holds in plain text, since guessing is not rate-limited.
 const minLength = 16
 
 // Entry is one token.
 type Entry struct {
-	// Name is the user's. Several tokens may have the same one, as while a token is replaced.
+	// Name is the user's name. Several tokens may share it, for example while a token is being replaced.
 	Name   string   `yaml:"name"`
 	Groups []string `yaml:"groups,omitempty,flow"`
 	// SHA256 is the hash of the token, hexadecimal. Token is the token itself, for files that are secret. One of them is set.
 	SHA256 string `yaml:"sha256,omitempty"`
 	Token  string `yaml:"token,omitempty"`
-	// Expires is zero for a token that does not.
+	// Expires is zero for a token that never expires.
 	Expires time.Time `yaml:"expires,omitempty"`
 }
 
@@ -43,7 +43,7 @@ func Hash(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// quoted is how the YAML library repeats a value, which may be a token.
+// quoted matches a value as the YAML library quotes it in errors. The value may be a token.
 var quoted = regexp.MustCompile(" `[^`]*`")
 
 // Parse reads a token file. Every entry that it returns has SHA256 set. Errors never contain a token.

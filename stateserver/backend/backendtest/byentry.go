@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// checkDivided: a list and a map that outgrow a value by far are kept by entry (package byentry), in their own key group,
-// through snapshots and removals. A backend that finds key groups by keyedstate.Batch and keyedstate.HashKey passes.
+// checkDivided checks that a very large list and map are stored by entry (package byentry) in their own key group, and survive
+// snapshots and removals. A backend passes if it finds key groups with keyedstate.Batch and keyedstate.HashKey.
 func checkDivided(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// now is the time of every call but those of the checks of kinds: nothing else has a TTL.
+// now is the time of every call, except in the checks of kinds, which are the only ones with a TTL.
 const now = 1_000_000
 
 // batch makes sections.
@@ -39,7 +39,7 @@ func (b *batch) remove(state uint32, key string) *batch {
 	return b.op(state, keyedstate.ByHash, keyedstate.OpDelete, key, "")
 }
 
-// apply applies a batch to a state and to what it must hold.
+// apply applies a batch to both a state and its oracle.
 func apply(t T, st backend.State, o *oracle, b *batch) {
 	t.Helper()
 	if err := st.Apply(b.sections, now); err != nil {

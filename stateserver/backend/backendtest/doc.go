@@ -1,5 +1,4 @@
-// Package backendtest is the suite that every state backend passes: those of the
-// project, and those that others write.
+// Package backendtest is the test suite that every state backend must pass, whether built in or custom.
 //
 //	func TestConformance(t *testing.T) { backendtest.Run(t, mybackend.New) }
 //

@@ -17,7 +17,7 @@ import (
 type Files struct {
 	// Inline puts files up to this size into their handles, in bytes.
 	Inline int
-	// FailWrites makes every write fail with it, if set.
+	// FailWrites, if set, is the error with which every write fails.
 	FailWrites error
 
 	mu      sync.Mutex
@@ -107,7 +107,7 @@ func (f *Files) Open(ctx context.Context, h *holdfastv1.StateHandle) (io.ReadClo
 	return &fileReader{h: h, r: bytes.NewReader(data), sum: sha256.Sum256(data), size: uint64(len(data))}, nil
 }
 
-// fileReader fails at its end where size or hash are not those of the handle.
+// fileReader fails at the end of a file whose size or hash differs from its handle's.
 type fileReader struct {
 	h    *holdfastv1.StateHandle
 	r    *bytes.Reader
@@ -127,7 +127,7 @@ func (r *fileReader) Read(b []byte) (int, error) {
 // Close implements io.Closer.
 func (r *fileReader) Close() error { return nil }
 
-// change replaces the content of a file; nil: it is gone.
+// change replaces the content of a file, or deletes the file if content is nil.
 func (f *Files) change(name string, content []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -84,8 +84,8 @@ func randomKinds(r *rand.Rand, space keyedstate.SpaceConfig, keys, ops int) *bat
 	return b
 }
 
-// checkKinds: lists, maps and values with a TTL hold what their operations say, are
-// over when they should be, and come through snapshots with their times.
+// checkKinds checks that lists, maps and values with a TTL hold the results of their operations, expire on time, and keep their
+// timestamps through snapshots.
 func checkKinds(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -118,8 +118,7 @@ func checkKinds(t T, f backend.Factory) {
 	}
 }
 
-// expectLive compares what is not over with the oracle, by Scan and by Get. What is
-// over may be there or not.
+// expectLive compares the unexpired entries with the oracle, by Scan and by Get. Expired entries may or may not be present.
 func (o *oracle) expectLive(t T, st backend.State, when string) {
 	t.Helper()
 	for i := range o.space.States {
@@ -147,7 +146,7 @@ func (o *oracle) expectLive(t T, st backend.State, when string) {
 			}
 			want, found := c.Live(nil, []byte(v), o.now)
 			got, ok := vals.Values, vals.Found[0] == 1
-			if c.ReturnExpired { // then what is over may come, too
+			if c.ReturnExpired { // expired entries may then be returned too
 				got, ok = c.Live(nil, got, o.now)
 				ok = ok && vals.Found[0] == 1
 			}
@@ -158,8 +157,8 @@ func (o *oracle) expectLive(t T, st backend.State, when string) {
 	}
 }
 
-// checkKindRefusals: what does not fit a list or a map is refused, and nothing of its
-// batch happens; a list or map is bounded like a value.
+// checkKindRefusals checks that an invalid operand of a list or map is refused together with its whole batch, and that lists and
+// maps obey the limit on values.
 func checkKindRefusals(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

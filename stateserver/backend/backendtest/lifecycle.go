@@ -23,8 +23,8 @@ func (s *slice) Entry() backend.Entry { return s.list[s.at-1] }
 func (s *slice) Err() error           { return nil }
 func (s *slice) Close() error         { return nil }
 
-// checkRescale: entries of subtasks with other key groups, as they are read, fill
-// new subtasks: each takes its own key groups, and together they have everything.
+// checkRescale loads the entries of subtasks into new subtasks with other key groups. Each must take only its own key groups, and
+// together they must have everything.
 func checkRescale(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -62,7 +62,7 @@ func checkRescale(t T, f backend.Factory) {
 			})...)
 		}
 		slices.SortFunc(all, compareEntries)
-		rescaled(t, n, sp, sp, files, o, func(st backend.State) { // and together again, in two goes
+		rescaled(t, n, sp, sp, files, o, func(st backend.State) { // merge them again, in two loads
 			half := len(all) / 2
 			for _, list := range [][]backend.Entry{all[:half], all[half:]} {
 				if err := st.Load(t.Context(), &slice{list: list}); err != nil {
@@ -90,7 +90,7 @@ func rescaled(t T, n *node, from, to keyedstate.SpaceConfig, files *Files, want 
 	return readAll(t, es)
 }
 
-// checkReadBounded: reading a snapshot of 32 MiB takes a quarter of that at most.
+// checkReadBounded checks that reading a snapshot of 32 MiB takes at most a quarter of that in memory.
 func checkReadBounded(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -138,12 +138,11 @@ func checkReadBounded(t T, f backend.Factory) {
 	if err := es.Close(); err != nil {
 		t.Errorf("Entries.Close: %v", err)
 	}
-	runtime.KeepAlive(files) // or it would make room for what was read
+	runtime.KeepAlive(files) // otherwise freeing the files would hide the memory used for reading
 }
 
-// checkClose: a state leaves nothing in the backend's directory but what the next
-// attempt can use, which does not pile up, and nothing is left after the backend;
-// two states of one backend have nothing to do with each other.
+// checkClose checks that a closed state leaves only files that the next attempt can use, that those do not pile up, that a closed
+// backend leaves nothing, and that two states of one backend are independent.
 func checkClose(t T, f backend.Factory) {
 	n := newNode(t, f)
 	files := NewFiles()

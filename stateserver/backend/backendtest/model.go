@@ -31,7 +31,7 @@ func byPartition() keyedstate.SpaceConfig {
 	return s
 }
 
-// randomBatch makes ops of all kinds on few keys, so that they meet.
+// randomBatch builds ops of all kinds on few keys, so that they collide.
 func randomBatch(r *rand.Rand, space keyedstate.SpaceConfig, keys, ops int) *batch {
 	b := &batch{}
 	for range ops {
@@ -54,8 +54,8 @@ func randomBatch(r *rand.Rand, space keyedstate.SpaceConfig, keys, ops int) *bat
 	return b
 }
 
-// randomKey is one of keys, of very different lengths, with zero bytes, and among
-// them the empty one and some that begin as others do.
+// randomKey returns one of a number of keys. They vary widely in length, contain zero bytes, and include the empty key and prefixes
+// of other keys.
 func randomKey(r *rand.Rand, keys int) string {
 	switch n := r.IntN(keys); n % 4 {
 	case 0:
@@ -93,11 +93,10 @@ func randomNumber(r *rand.Rand, typ keyedstate.Type) string {
 	return number(int64(r.IntN(1000)) - 500)
 }
 
-// checkModel: any row of batches leaves what a map has.
+// checkModel checks that any sequence of batches gives the same result as in a Go map.
 func checkModel(t T, f backend.Factory) { model(t, f, space(), 11) }
 
-// checkCoPartitioned: the same where sections name their key group; one key in two
-// key groups is two.
+// checkCoPartitioned is like checkModel with sections that name their key group. The same key in two key groups makes two entries.
 func checkCoPartitioned(t T, f backend.Factory) { model(t, f, byPartition(), 12) }
 
 func model(t T, f backend.Factory, space keyedstate.SpaceConfig, seed uint64) {
@@ -129,8 +128,8 @@ func groupFor(space keyedstate.SpaceConfig) int64 {
 	return keyedstate.ByHash
 }
 
-// checkNamespaces: the same key in every state and, where sections name key groups,
-// in each of them, is as many entries; deleting one leaves the others.
+// checkNamespaces checks that the same key in different states or named key groups makes separate entries, and that deleting one
+// leaves the others.
 func checkNamespaces(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -155,8 +154,7 @@ func checkNamespaces(t T, f backend.Factory) {
 	}
 }
 
-// checkGetPages: a Get stops before the value that would pass MaxBytes, and gives
-// at least one row.
+// checkGetPages checks that a Get stops before the value that would exceed MaxBytes, and returns at least one row.
 func checkGetPages(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

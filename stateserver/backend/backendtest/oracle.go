@@ -19,11 +19,11 @@ type place struct {
 	key          string
 }
 
-// oracle is what a state must hold.
+// oracle is the expected content of a state.
 type oracle struct {
 	space  keyedstate.SpaceConfig
 	values map[place]string
-	// now is the time of what is applied and looked at.
+	// now is the time at which changes are applied and entries are read.
 	now int64
 }
 
@@ -82,7 +82,7 @@ func (o *oracle) apply(sections []keyedstate.Section) {
 	}
 }
 
-// combined is ADD, MIN and MAX on numbers.
+// combined computes ADD, MIN and MAX on numbers.
 func combined(typ keyedstate.Type, op keyedstate.Op, old, operand string) string {
 	a, b := binary.LittleEndian.Uint64([]byte(old)), binary.LittleEndian.Uint64([]byte(operand))
 	var r uint64
@@ -114,7 +114,7 @@ func describe(e backend.Entry) string {
 	return fmt.Sprintf("state %d, key group %d, key %q = %x", e.StateID, e.KeyGroup, e.Key, e.Value)
 }
 
-// difference tells the first difference between two lists of entries, "" for none.
+// difference describes the first difference between two lists of entries, or returns "".
 func difference(got, want []backend.Entry) string {
 	for i := range max(len(got), len(want)) {
 		switch {
@@ -172,7 +172,7 @@ func (o *oracle) expectGet(t T, st backend.State, state uint32, when string) {
 	if err != nil {
 		t.Fatalf("%s: Bytes of state %d: %v", when, state, err)
 	}
-	// A backend may estimate; one that says nothing of something has it wrong.
+	// A backend may estimate, but must not report zero for a state that has entries, or vice versa.
 	if (gotBytes > 0) != (bytes > 0) || (gotEntries > 0) != (entries > 0) {
 		t.Errorf("%s: Bytes of state %d: %d bytes, %d entries, want about %d and %d", when, state, gotBytes, gotEntries, bytes, entries)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// refusal is a batch that must be refused, behind a good one.
+// refusal is a batch that must be refused after a valid one.
 type refusal struct {
 	name  string
 	space func() keyedstate.SpaceConfig
@@ -56,8 +56,8 @@ func keyIn(from, to uint32) string {
 	}
 }
 
-// checkRefusals: a batch that is refused is refused with the error of the memory
-// backend, and nothing of it happens, whatever stands before.
+// checkRefusals checks that an invalid batch is refused with the same error as in the memory backend, and that none of its
+// operations takes effect.
 func checkRefusals(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -92,8 +92,8 @@ func checkRefusals(t T, f backend.Factory) {
 	closeState(t, st)
 }
 
-// checkStateLimit: where a state has a limit, a batch that would end above it is
-// taken back as a whole; one that only passes it is taken.
+// checkStateLimit checks that a batch which would leave a state above its limit is rolled back as a whole, and that one which
+// exceeds the limit only temporarily is accepted.
 func checkStateLimit(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

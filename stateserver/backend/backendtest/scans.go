@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// checkScan: pages of any size give every entry once, in the order of key group
-// and key, and a page is no larger than asked for.
+// checkScan checks that pages of any size return every entry once, in the order of key group and key, and that no page is larger
+// than requested.
 func checkScan(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -40,8 +40,8 @@ func checkScan(t T, f backend.Factory) {
 	}
 }
 
-// checkScanUnderWrites: a key that is there all through a sequence of pages is in it
-// exactly once, whatever is written between the pages.
+// checkScanUnderWrites checks that a key which exists throughout a scan appears exactly once, whatever is written between the
+// pages.
 func checkScanUnderWrites(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

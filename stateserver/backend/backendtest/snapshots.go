@@ -56,8 +56,7 @@ func (o *oracle) expectSnapshot(t T, n *node, files backend.Files, handles []*ho
 	}
 }
 
-// checkCut: a snapshot has what was there at the cut: not what was changed, added
-// or deleted after it, though it is written later.
+// checkCut checks that a snapshot holds the state at the cut, without later changes, even if it is written later.
 func checkCut(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -80,7 +79,7 @@ func checkCut(t T, f backend.Factory) {
 	}
 }
 
-// checkCutUnderWrites: the same while the snapshot is written.
+// checkCutUnderWrites is like checkCut, with changes while the snapshot is being written.
 func checkCutUnderWrites(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -118,8 +117,8 @@ func checkCutUnderWrites(t T, f backend.Factory) {
 	}
 }
 
-// checkFullSnapshots and checkIncrementalSnapshots: each of a row of snapshots
-// restores what was there, on top of what was restored too.
+// checkFullSnapshots and checkIncrementalSnapshots check that each of a series of snapshots restores its state, including snapshots
+// taken after a restore.
 func checkFullSnapshots(t T, f backend.Factory)        { rowOfSnapshots(t, f, false) }
 func checkIncrementalSnapshots(t T, f backend.Factory) { rowOfSnapshots(t, f, true) }
 
@@ -150,7 +149,7 @@ func rowOfSnapshots(t T, f backend.Factory, incremental bool) {
 	}
 }
 
-// checkGivenUp: what a snapshot had that was never completed is in the next one.
+// checkGivenUp checks that the changes in an aborted snapshot are part of the next one.
 func checkGivenUp(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -176,8 +175,7 @@ func checkGivenUp(t T, f backend.Factory) {
 	closeState(t, st)
 }
 
-// checkFailedWrite: a snapshot whose writing fails, or is cancelled, says so, and
-// the state goes on.
+// checkFailedWrite checks that a failed or cancelled write of a snapshot returns an error, and that the state stays usable.
 func checkFailedWrite(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -224,8 +222,8 @@ func chainOf(t T, n *node, files *Files) (*oracle, []*holdfastv1.StateHandle) {
 	return o, base.Handles
 }
 
-// checkDamage: a part that is missing, cut short or changed fails the restore and
-// the reading, with its name; nothing is restored instead.
+// checkDamage checks that a missing, truncated or changed part makes restoring and reading fail with its name, and that nothing
+// else is restored instead.
 func checkDamage(t T, f backend.Factory) {
 	files := NewFiles()
 	writer := newNode(t, f)

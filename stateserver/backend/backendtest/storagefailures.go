@@ -15,11 +15,11 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// errStorage is what flaky says.
+// errStorage is the error that flaky returns.
 var errStorage = errors.New("the storage does not answer")
 
-// flaky is storage whose n-th Create or Write fails, and whose Commits do from then
-// on; all Commits if it does not come to so many.
+// flaky is a storage whose n-th Create or Write fails, as do all later Commits. If there are fewer than n such calls, all Commits
+// fail.
 type flaky struct {
 	*Files
 	left atomic.Int64
@@ -66,8 +66,7 @@ func (w *flakyWriter) Commit() (*holdfastv1.StateHandle, error) {
 	return nil, errStorage
 }
 
-// churn writes every key of a few hundred anew and larger, deletes some, adds some,
-// so that a state that frees memory does.
+// churn rewrites a few hundred keys with larger values, and deletes and adds some, so that a state which frees memory does so.
 func churn(t T, st backend.State, o *oracle, round int) {
 	t.Helper()
 	for part := range 8 {
@@ -88,8 +87,8 @@ func churn(t T, st backend.State, o *oracle, round int) {
 	}
 }
 
-// checkWriteAgain: a snapshot whose writing failed, wherever, is written again after
-// changes, and has what was there at the cut; so has the next one on top of it.
+// checkWriteAgain checks that a snapshot whose write failed at any point can be written again after changes, and still holds the
+// state at the cut. The next snapshot, which builds on it, must be right too.
 func checkWriteAgain(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()
@@ -126,9 +125,8 @@ func checkWriteAgain(t T, f backend.Factory) {
 	}
 }
 
-// checkAfterRestore: a state that was restored can be cut at once for any
-// checkpoint: for 0, which is its end, and for the one that it was restored from; and
-// again for the same one, after a cut that was written and one that was given up.
+// checkAfterRestore checks that a restored state can be cut at once for any checkpoint, including 0 and the one that it was
+// restored from. It must also allow a second cut for the same checkpoint, after a written and after an aborted one.
 func checkAfterRestore(t T, f backend.Factory) {
 	n := newNode(t, f)
 	defer n.close()

@@ -68,8 +68,7 @@ func Run(t *testing.T, f backend.Factory) {
 	}
 }
 
-// rounds is n, or a quarter of it with -short: under the race detector a round takes
-// some backends a hundred times as long.
+// rounds returns n, or a quarter of it with -short, because the race detector makes some backends a hundred times slower.
 func rounds(n uint64) uint64 {
 	if testing.Short() {
 		return n / 4
@@ -77,9 +76,8 @@ func rounds(n uint64) uint64 {
 	return n
 }
 
-// Try runs the suite, or the named checks of it, and returns what failed, by check,
-// instead of failing a test: to show that the suite finds a fault. dir is for the
-// backends' files.
+// Try runs the suite, or the named checks, and returns the failures by check instead of failing a test. It serves to show that the
+// suite finds a fault. dir is the directory for the backends' files.
 func Try(ctx context.Context, dir string, f backend.Factory, checks ...string) map[string][]string {
 	out := map[string][]string{}
 	for _, c := range Checks() {
@@ -95,7 +93,7 @@ func Try(ctx context.Context, dir string, f backend.Factory, checks ...string) m
 	return out
 }
 
-// recorder is a T that remembers.
+// recorder is a T that records failures.
 type recorder struct {
 	ctx context.Context
 	dir string
@@ -104,7 +102,7 @@ type recorder struct {
 	failures []string
 }
 
-// run runs a check to its end, which Fatalf or a panic may be.
+// run runs a check until it returns, calls Fatalf or panics.
 func (r *recorder) run(check func()) {
 	done := make(chan struct{})
 	go func() {

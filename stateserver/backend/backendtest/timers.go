@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// checkTimers: timers are found in the order of their times over all key groups (package timers) while they are set and deleted,
+// checkTimers checks that timers are found in time order over all key groups (package timers): while they are set and deleted,
 // after a restore, and with other key groups.
 func checkTimers(t T, f backend.Factory) {
 	n := newNode(t, f)

@@ -16,7 +16,7 @@ import (
 const (
 	// downloads is how many files a node downloads at a time in the background.
 	downloads = 3
-	// downloadPause is the time after which a download is tried again that has failed or found no room.
+	// downloadPause is the wait before a download that failed or found no room is retried.
 	downloadPause = 2 * time.Second
 )
 

@@ -181,7 +181,7 @@ func (s *Store) Evict(bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.evict(bytes, Working)
-	s.startWorker() // for the time when there is room again
+	s.startWorker() // so that downloads resume when there is room again
 }
 
 // evict is Evict for copies with at most the given need. It reports whether there were enough. The caller holds mu.
@@ -253,7 +253,8 @@ func (s *Store) sync(before time.Time) {
 
 // Usage has the sizes of a store's files, in bytes.
 type Usage struct {
-	// Local is what the disk has. Missing is what running subtasks have to read from elsewhere, and MissingStandby what a keeper lacks.
+	// Local is the size of the copies on the disk. Missing is the size of the files that running subtasks must read from elsewhere,
+	// and MissingStandby the size of the files that a keeper lacks.
 	Local, Missing, MissingStandby int64
 	// RemoteReads counts the ranges that were requested from peers or the storage.
 	RemoteReads int64

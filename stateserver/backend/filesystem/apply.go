@@ -6,8 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply implements [backend.State]. Like keyed.Store's it may remove entries that are
-// over, also where it refuses the batch.
+// Apply implements [backend.State]. Like keyed.Store.Apply, it may remove expired entries even if it refuses the batch.
 func (s *state) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if s.err != nil {
 		return s.err
@@ -22,7 +21,7 @@ func (s *state) Apply(sections []keyedstate.Section, nowMs int64) error {
 		return err
 	}
 	s.cleanUp(sections)
-	_ = s.tellSize() // the owner learns of it by itself
+	_ = s.tellSize() // the owner checks the budget itself
 	return nil
 }
 
@@ -34,7 +33,7 @@ func (s *state) apply(sections []keyedstate.Section) error {
 	err := s.run(sections, &s.undo)
 	if err == nil {
 		if err = s.limits(); err != nil && s.dropExpired() {
-			err = s.limits() // what is over must not make a state too large
+			err = s.limits() // expired entries must not make a state too large
 		}
 	}
 	if err != nil {
@@ -155,7 +154,7 @@ func (s *state) combine(t *table, typ keyedstate.Type, op keyedstate.Op, hash ui
 	}
 }
 
-// rollback takes back what a refused batch did.
+// rollback undoes the changes of a refused batch.
 func (s *state) rollback() {
 	s.undo.Rollback(func(si, group int, hash uint32, key, value []byte) {
 		s.applyOp(si, group, keyedstate.OpPut, hash, key, value)

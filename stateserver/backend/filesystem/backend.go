@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Name and OldName are what a job calls the backend.
+// Name and OldName are the names by which jobs select this backend.
 const (
 	Name    = "filesystem"
 	OldName = "hashmap"
@@ -22,7 +22,7 @@ func Register(r *backend.Registry) error {
 	return r.Alias(OldName, Name)
 }
 
-// heap makes States on the heap. It has nothing of its own.
+// heap is the backend, which creates States on the heap. It has no state of its own.
 type heap struct{}
 
 // New is the [backend.Factory].

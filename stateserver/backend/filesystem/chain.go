@@ -10,16 +10,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// A snapshot is a chain of files: a full one and what changed since, each file on
-// top of those before it. These bound how many files it has: small ones are
-// written anew as one once there are enough of them.
+// A snapshot is a chain of files: a full file, followed by files of changes that each build on the previous ones. These constants
+// limit the length of a chain: once there are enough small files, they are merged into one.
 const (
 	maxSmall  = 16
 	maxMerged = 32
 )
 
-// part is a file of a chain with the changes of the generations (from, to]; of the
-// full one, from means nothing.
+// part is a file of a chain, with the changes of the generations (from, to]. For the full file, from is meaningless.
 type part struct {
 	handle   *holdfastv1.StateHandle
 	from, to uint32
@@ -49,7 +47,7 @@ func (c *chain) deltaBytes() (n int64) {
 	return n
 }
 
-// small returns where the files begin that a merge would replace.
+// small returns the index of the first file that a merge would replace.
 func (c *chain) small() int {
 	i := len(c.parts)
 	for i > 1 && !c.parts[i-1].merged {
@@ -72,8 +70,8 @@ type chains struct {
 	restored *chain
 }
 
-// base finds the chain of a completed checkpoint and forgets all others: they were
-// given up, or are older. nil: what the base has is not known here.
+// base returns the chain of a completed checkpoint, or nil if it is unknown here. It forgets all other chains, which are older or
+// were aborted.
 func (c *chains) base(b *backend.Base) *chain {
 	if b == nil {
 		return nil
@@ -110,6 +108,6 @@ func (c *chains) add(checkpoint uint64, ch *chain) {
 // shared returns a part as a later snapshot names it.
 func (p part) shared() part {
 	p.handle = proto.CloneOf(p.handle)
-	p.handle.Shared = p.handle.File != "" // what is inline is in each ack anew
+	p.handle.Shared = p.handle.File != "" // inline parts are repeated in each ack
 	return p
 }

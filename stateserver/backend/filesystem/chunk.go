@@ -1,33 +1,30 @@
 package filesystem
 
-// Chunks of a table grow with it between these sizes; an entry that is larger gets
-// one of its own.
+// The chunks of a table grow with it, between these sizes. A larger entry gets a chunk of its own.
 const (
 	minChunk = 512
 	maxChunk = 256 << 10
-	// maxChunks is how many a table can have: a reference has 16 bits for each.
+	// maxChunks is how many chunks a table can have, because a reference has 16 bits for the chunk.
 	maxChunks = 1 << 16
-	// spareChunks are kept for taking back a batch that was refused.
+	// spareChunks are reserved for rolling back a refused batch.
 	spareChunks = 1 << 8
 )
 
-// ref is where an entry is: chunk and offset in units.
+// ref locates an entry by its chunk and its offset in units.
 type ref uint32
 
 func refOf(chunk, off int) ref { return ref(chunk<<16 | off/unit) }
 func (r ref) chunk() int       { return int(r >> 16) }
 func (r ref) off() int         { return int(r&0xffff) * unit }
 
-// chunk is a piece of a table's log of entries: what is in it was written one
-// after the other and stays where it is.
+// chunk is a segment of a table's log of entries. Entries are appended to it, and never move within it.
 type chunk struct {
 	data []byte // nil: the number is free
 	used int
 	dead int // bytes of entries that are dead
-	// tombs is the bytes of tombstones, which are dead once a full snapshot does
-	// without them.
+	// tombs is the size of the tombstones, which become garbage once a full snapshot makes them unnecessary.
 	tombs  int
-	newest uint32 // highest changed of its entries
+	newest uint32 // the newest generation in which any of its entries changed
 }
 
 // garbage returns what evacuation would free.
@@ -83,7 +80,7 @@ func (t *table) newChunk(size int) {
 	t.chunks = append(t.chunks, c)
 }
 
-// full reports whether the table may need a chunk that it cannot number.
+// full reports whether the table may run out of chunk numbers.
 func (t *table) full() bool { return len(t.chunks)-len(t.free) > maxChunks-spareChunks }
 
 // drop frees the number and the memory of a chunk.

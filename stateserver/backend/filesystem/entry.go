@@ -6,22 +6,21 @@ import "encoding/binary"
 const (
 	keyLenAt   = 0  // with flags
 	valueLenAt = 4  // bytes
-	sizeAt     = 8  // of the whole entry, in units
+	sizeAt     = 8  // the size of the whole entry, in units
 	changedAt  = 12 // generation of its last change
-	deadAt     = 16 // generation in which something newer replaced it; 0: nothing has
+	deadAt     = 16 // the generation in which a newer entry replaced it, or 0
 	keyAt      = 20 // then the value, then unused room
 
 	unit = 8
 
-	// tombstone: the key was deleted in the generation changed. No slot refers to it.
+	// tombstone marks the deletion of the key in the generation changed. No slot refers to a tombstone.
 	tombstone = 1 << 31
-	// heir: a generation that was sealed may have the key, so that its deletion
-	// must be told to the next snapshot.
+	// heir is set if a sealed generation may contain the key, so that the next snapshot must record its deletion.
 	heir  = 1 << 30
 	flags = tombstone | heir
 )
 
-// entry is one entry in place: it ends where its chunk ends.
+// entry is a slice of a chunk, from the start of one entry to the end of the chunk.
 type entry []byte
 
 func (e entry) u32(at int) uint32       { return binary.LittleEndian.Uint32(e[at:]) }
@@ -41,7 +40,7 @@ func (e entry) value() []byte {
 	return e[from : from+e.u32(valueLenAt)]
 }
 
-// room returns what a value in its place may take, in bytes.
+// room returns the largest value, in bytes, that fits into the entry.
 func (e entry) room() int { return e.size() - keyAt - int(e.keyLen()) }
 
 // bytes returns what the entry counts towards the size of its state.

@@ -6,9 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// cleaner is how far the removal of what is over has come: it walks through the tables
-// of the states with a TTL, one after the other, and is paid by the ops of batches, as
-// in raftstore/keyed.
+// cleaner tracks the progress of removing expired entries. It walks through the tables of the states with a TTL, using credit that
+// the ops of batches earn, as in raftstore/keyed.
 type cleaner struct {
 	state, group int // the next table
 	credit       int64
@@ -17,13 +16,12 @@ type cleaner struct {
 const (
 	cleanPerOp    = 4
 	cleanPerBatch = 64
-	// cleanTables bounds the tables of one batch, keepCredit what is saved up where
-	// they were cheap.
+	// cleanTables limits the tables that one batch cleans. keepCredit limits the credit that is saved up when tables were cheap.
 	cleanTables = 32
 	keepCredit  = 1 << 12
 )
 
-// cleanUp goes on with the removal of what is over, after a batch.
+// cleanUp continues removing expired entries after a batch.
 func (s *state) cleanUp(sections []keyedstate.Section) {
 	timed := slices.ContainsFunc(s.cfg.States, func(c keyedstate.StateConfig) bool { return c.TTLMs > 0 })
 	if !timed || s.nowMs == 0 || s.cfg.Start == s.cfg.End {
@@ -55,8 +53,8 @@ func (s *state) cleanUp(sections []keyedstate.Section) {
 // cost estimates the work of cleaning a table.
 func (t *table) cost() int64 { return int64(t.entries) + t.bytes/64 }
 
-// dropExpired removes all that is over from the states with a TTL that are above their
-// limit, and reports whether there are such states.
+// dropExpired removes all expired entries from the states with a TTL that are above their limit, and reports whether there are such
+// states.
 func (s *state) dropExpired() (dropped bool) {
 	for si := range s.states {
 		limit := s.cfg.States[si].MaxBytes
@@ -71,13 +69,13 @@ func (s *state) dropExpired() (dropped bool) {
 	return dropped
 }
 
-// cleanTable removes what is over from one table.
+// cleanTable removes the expired entries of one table.
 func (s *state) cleanTable(si, group int) {
 	cfg, t := &s.cfg.States[si], s.states[si].groups[group]
 	if t == nil || cfg.TTLMs == 0 {
 		return
 	}
-	var keys [][]byte // copies: the table moves entries
+	var keys [][]byte // copies, because the table moves its entries
 	t.each(func(_ ref, e entry) bool {
 		if live, found := cfg.Live(nil, e.value(), s.nowMs); !found || len(live) < len(e.value()) {
 			keys = append(keys, slices.Clone(e.key()))

@@ -19,7 +19,7 @@ const (
 	recordEnd     byte = 3
 
 	recordHead = 8
-	// blockBytes is where a record of entries is closed.
+	// blockBytes is the size at which a record of entries is closed.
 	blockBytes = 64 << 10
 )
 
@@ -30,7 +30,7 @@ type header struct {
 	full       bool
 	checkpoint uint64
 	space      *keyedstate.SpaceConfig
-	// entries of each state, live at the cut: how large tables will be.
+	// entries is the number of live entries of each state at the cut, for presizing tables.
 	entries []int64
 }
 
@@ -39,7 +39,7 @@ type header struct {
 type fileWriter struct {
 	w     io.Writer
 	buf   []byte
-	start int // of the open record, -1 for none
+	start int // the offset of the open record, or -1
 	state uint32
 	group uint32
 	count uint64
@@ -120,7 +120,7 @@ func (w *fileWriter) put(state, group uint32, key, value []byte) {
 	w.buf = append(w.buf, value...)
 }
 
-// remove writes that a key is not there any more.
+// remove writes the deletion of a key.
 func (w *fileWriter) remove(state, group uint32, key []byte) {
 	w.entry(state, group, key)
 	w.uvarint(0)

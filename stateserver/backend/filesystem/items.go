@@ -7,15 +7,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keysort"
 )
 
-// lookBytes is how much of a log the goroutine of a snapshot looks at before it
-// lets the owner of the state have its turn.
+// lookBytes is how much of a log the snapshot's goroutine scans before it yields the lock to the state's owner.
 const lookBytes = 128 << 10
 
-// items is what one table gives to a snapshot.
+// items holds the entries that one table contributes to a snapshot.
 type items struct {
 	list []item
 	room keysort.Room
-	data [][]byte // of the chunks, as they were
+	data [][]byte // the data of the chunks at the time of collection
 }
 
 // item is an entry, or a tombstone.
@@ -32,9 +31,8 @@ func (it *items) reset() {
 
 func (it *items) entry(r ref) entry { return entry(it.data[r.chunk()][r.off():]) }
 
-// collect looks for the entries of a table as it was at generation gen, that
-// changed after from; for a full snapshot, for all of them and no tombstones. The
-// caller holds s.mu, which is let go for a moment now and then.
+// collect gathers the entries that a table had at generation gen and that changed after from. For a full snapshot it gathers all
+// entries, without tombstones. The caller holds s.mu, which collect releases briefly from time to time.
 func (it *items) collect(s *state, t *table, from, gen uint32, full bool) error {
 	for i := 0; i < len(t.chunks); i++ {
 		if !full && t.chunks[i].newest <= from {
@@ -47,7 +45,7 @@ func (it *items) collect(s *state, t *table, from, gen uint32, full bool) error 
 				return off < end
 			})
 			if off < t.chunks[i].used {
-				off += entry(t.chunks[i].data[off:]).size() // the one that was looked at last
+				off += entry(t.chunks[i].data[off:]).size() // skip the entry that was examined last
 			}
 			s.mu.Unlock()
 			runtime.Gosched()
@@ -71,7 +69,7 @@ func (it *items) add(e entry, r ref, from, gen uint32, full bool) {
 	it.list = append(it.list, item{r: r, tomb: tomb})
 }
 
-// order is that of the keys; of one key that was deleted and set again, what it is comes before its deletion.
+// order returns the items in key order. If a key was deleted and set again, its value comes before its deletion.
 func (it *items) order() []keysort.Place {
 	tombLast := func(i, j uint32) int {
 		switch a, b := it.list[i], it.list[j]; {

@@ -41,7 +41,7 @@ func (s *state) Maintain(nowMs int64) (more bool) {
 		}
 		r.group++
 	}
-	_ = s.tellSize() // the owner learns of it by itself
+	_ = s.tellSize() // the owner checks the budget itself
 	if r.state < len(s.states) {
 		return idle
 	}

@@ -5,7 +5,7 @@ const slotBytes = 16
 
 // footprint is the memory that a state takes.
 type footprint struct {
-	// chunks is the size of the chunks of all tables, and told what resized heard last.
+	// chunks is the size of the chunks of all tables. told is the size that was last passed to resized.
 	chunks, told int64
 	resized      func(bytes int64) error
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// merge reads a chain of files side by side: of each key the newest file has the
-// say. It implements [backend.Entries] and holds a block of each file.
+// merge reads the files of a chain in parallel, and takes each key from the newest file that has it. It implements
+// [backend.Entries], and holds one block of each file.
 type merge struct {
 	ctx   context.Context
 	cfg   *keyedstate.SpaceConfig
@@ -89,7 +89,7 @@ func (m *merge) Next() bool {
 	return false
 }
 
-// take copies the entry of a file, since its file moves on.
+// take copies the current entry of a file, because the file's reader is about to advance.
 func (m *merge) take(f *fileReader) bool {
 	m.last, m.entry = m.entry, m.last
 	m.entry.StateID, m.entry.KeyGroup = m.cfg.States[f.si].ID, f.group

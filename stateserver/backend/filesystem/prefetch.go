@@ -1,9 +1,8 @@
 package filesystem
 
-// warmBatch is how many lookups are begun at a time. A lookup in a state that does
-// not fit the processor's caches is two memory accesses that depend on each other;
-// warm makes those of a batch before the first is needed, so that the processor has
-// many under way (as in raftstore/keyed).
+// warmBatch is how many lookups are prefetched at a time. A lookup in a state that exceeds the processor's caches needs two
+// dependent memory accesses. warm makes these accesses for a whole batch first, so that the processor overlaps them (as in
+// raftstore/keyed).
 const warmBatch = 32
 
 // warm touches the slots and entries of up to warmBatch keys: all slots where a search

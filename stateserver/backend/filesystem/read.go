@@ -65,8 +65,7 @@ func (f *fileReader) damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s: %s", backend.ErrDamaged, f.name, fmt.Sprintf(format, args...))
 }
 
-// fill reads len(b) bytes. A file that ends early may also be one whose reader
-// found the size or the hash wrong, which says more.
+// fill reads len(b) bytes. If the file ends early, it prefers the reader's error about a wrong size or hash, which says more.
 func (f *fileReader) fill(b []byte) error {
 	_, err := io.ReadFull(f.r, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -142,8 +141,7 @@ func (f *fileReader) readHeader() error {
 	return nil
 }
 
-// next reads the next entry, which is valid until the next call; false at the end
-// of a file that is whole.
+// next reads the next entry, which is valid until the next call. It returns false at the end of an intact file.
 func (f *fileReader) next() (bool, error) {
 	for len(f.block) == 0 {
 		if f.done {

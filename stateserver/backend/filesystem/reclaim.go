@@ -4,16 +4,15 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// minGarbage is what may lie dead in a table whatever its size, in bytes.
+// minGarbage is how many dead bytes any table may hold, however small it is.
 const minGarbage = 4 << 10
 
 // leastShare is the garbage that a chunk must have to be worth moving, in 256ths.
 const leastShare = 64
 
-// reclaim frees memory once more than a third of the log is dead: a chunk that has
-// only dead entries at once, else the worst one after what lives in it has moved
-// to the tail. So a change pays for one chunk at most. It waits while an open
-// snapshot has yet to be written.
+// reclaim frees memory once more than a third of the log is dead. It drops a chunk with only dead entries at once. Otherwise it
+// moves the live entries of the worst chunk to the tail, and drops that chunk. A change thus pays for at most one chunk. Nothing is
+// reclaimed while an open snapshot has yet to be written.
 func (t *table) reclaim(er *era) {
 	if t.dead <= minGarbage || t.dead <= t.used/3 || er.held {
 		return
@@ -59,8 +58,7 @@ func (t *table) shrinkIndex() {
 	}
 }
 
-// evacuate moves what lives in a chunk to the tail, generations as they were, and
-// drops the chunk.
+// evacuate moves the live entries of a chunk to the tail, keeping their generations, and drops the chunk.
 func (t *table) evacuate(er *era, i int) {
 	t.chunks[i].each(0, func(off int, e entry) bool {
 		switch {

@@ -15,8 +15,8 @@ const restoredGen = 1
 // checkEvery is how many entries are read between looks at the context.
 const checkEvery = 1 << 14
 
-// Restore implements [backend.State]. What the files have is of generation 1, which
-// is sealed then, so that the first cut has nothing of it.
+// Restore implements [backend.State]. The restored entries belong to generation 1, which is then sealed, so that the first cut
+// contains none of them.
 func (s *state) Restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
 	if s.err != nil {
 		return s.err
@@ -38,7 +38,7 @@ func (s *state) Restore(ctx context.Context, files backend.Files, handles []*hol
 	return nil
 }
 
-// restoreFile puts one file on top of what is there.
+// restoreFile applies one file on top of the current content.
 func (s *state) restoreFile(ctx context.Context, files backend.Files, h *holdfastv1.StateHandle, first bool) error {
 	f, err := openFile(ctx, &s.cfg, files, h)
 	if err != nil {
@@ -101,7 +101,7 @@ func (s *state) set(er *era, si, group int, key, value []byte, removed bool) {
 	d.rows = d.rows || t.rows
 }
 
-// Load implements [backend.State]. What it adds is new to the next snapshot.
+// Load implements [backend.State]. The next snapshot treats the loaded entries as new.
 func (s *state) Load(ctx context.Context, from backend.Entries) error {
 	if s.err != nil {
 		return s.err

@@ -57,7 +57,7 @@ func smallestKeys(t *table, fromStart bool, low []byte, n int) []ref {
 		}
 		picked, smallest = smallest, picked
 	}
-	var top []byte // once n are known: the largest that can still matter
+	var top []byte // once n keys are known, the largest that can still matter
 	t.each(func(r ref, e entry) bool {
 		if !fromStart && bytes.Compare(e.key(), low) <= 0 || top != nil && bytes.Compare(e.key(), top) >= 0 {
 			return true

@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// slackTombs is the bytes of deletions that are kept for the next snapshot,
-// beyond the size of the state.
+// slackTombs is how many bytes of deletions, beyond the size of the state, are kept for the next snapshot.
 const slackTombs = 1 << 20
 
 // snapshot implements [backend.Snapshot].
@@ -17,7 +16,7 @@ type snapshot struct {
 	s             *state
 	checkpoint    uint64
 	gen           uint32 // everything up to it belongs to the snapshot
-	logged, tombs int64  // those of the era at the cut
+	logged, tombs int64  // the era's counters at the cut
 	entries       []int64
 	bytes         int64
 	written       bool
@@ -25,8 +24,8 @@ type snapshot struct {
 	items items
 }
 
-// forget gives up the deletions that the next snapshots would have to be told, once
-// they are more than the state: the next one is full. The caller holds mu.
+// forget drops the deletions that later snapshots would need, once they outweigh the state. The next snapshot is then a full one.
+// The caller holds mu.
 func (sn *snapshot) forget() {
 	er := &sn.s.era
 	if er.tombs-er.tombsAtFull > sn.bytes+slackTombs {
@@ -34,8 +33,7 @@ func (sn *snapshot) forget() {
 	}
 }
 
-// plan is what a snapshot writes: the new file has what changed after from, all of
-// it if keep is empty.
+// plan describes what a snapshot writes: a new file with the changes after from, or with everything if keep is empty.
 type plan struct {
 	keep   []part
 	from   uint32
@@ -45,10 +43,9 @@ type plan struct {
 
 func (p *plan) isFull() bool { return len(p.keep) == 0 }
 
-// plan decides what to write on top of base. It writes everything anew once the
-// files of changes would be half as large again as the state: what is written is so
-// at most twice the changes, with what entries take beside key and value, and a
-// restore reads at most two and a half times the state.
+// plan decides what to write on top of base. It writes a full file once the files of changes would reach 1.5 times the state. The
+// bytes written are then at most twice the changes, including the overhead of entries, and a restore reads at most 2.5 times the
+// state.
 func (sn *snapshot) plan(base *backend.Base, incremental bool) plan {
 	s := sn.s
 	s.mu.Lock()
@@ -135,8 +132,7 @@ func (sn *snapshot) write(ctx context.Context, to backend.Writer, p *plan) error
 	return w.close()
 }
 
-// collect finds what a table has for the plan, and lets go of the table: what it
-// found cannot change.
+// collect gathers a table's entries for the plan, and then releases the table, since those entries cannot change.
 func (sn *snapshot) collect(si, group int, p *plan) error {
 	s := sn.s
 	from := p.from

@@ -15,13 +15,11 @@ var errClosed = errors.New("the state is closed")
 
 // state implements [backend.State].
 //
-// mu is for the two who may meet: the owner when it changes something, and the
-// goroutine of an open snapshot when it looks for what it has to write. What a
-// cut sealed is never changed, so that goroutine copies it without mu. Get and
-// Scan change nothing and take no lock.
+// mu synchronizes the owner's changes with the goroutine of an open snapshot while that collects its entries. Data that a cut has
+// sealed never changes, so that goroutine copies it without mu. Get and Scan change nothing, and take no lock.
 type state struct {
 	cfg keyedstate.SpaceConfig
-	err error // why nothing can be done any more
+	err error // why the state is unusable
 
 	mu     sync.Mutex
 	states []stateData // by index in cfg.States
@@ -39,7 +37,7 @@ type state struct {
 	round  round
 }
 
-// stateData is one named state: a table a key group and the sums over them.
+// stateData is one named state: a table for each key group, and their totals.
 type stateData struct {
 	groups  []*table // by key group - Start; nil elements are empty
 	bytes   int64

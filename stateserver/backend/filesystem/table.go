@@ -4,12 +4,12 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// era is what every table must know of the state that it belongs to.
+// era holds the state-wide values that every table needs.
 type era struct {
 	// gen is the generation that changes belong to. A cut seals it.
 	gen uint32
-	// full is the generation of the full file in the newest completed snapshot:
-	// deletions up to it need not be told any more.
+	// full is the generation of the full file in the newest completed snapshot. Deletions up to that generation are no longer
+	// needed.
 	full uint32
 	// held is set while an open snapshot has yet to be written: no table may lose an
 	// entry, for Write reads all of them again if it failed.
@@ -21,9 +21,8 @@ type era struct {
 	tombsAtFull int64
 }
 
-// table has the entries of one state in one key group: an index with open
-// addressing over a log of entries in chunks. It has no pointer a key. A slot is 0
-// or hash<<32 | ref with the low 32 bits of the key's hash.
+// table holds the entries of one state in one key group, without a pointer for each key. It is an open-addressing index over a log
+// of entries in chunks. A slot is 0, or hash<<32 | ref with the low 32 bits of the key's hash.
 type table struct {
 	slots   keyedstate.Index
 	chunks  []chunk  // 0 is never used, so that no slot of an entry is 0
@@ -90,7 +89,7 @@ func (t *table) put(er *era, hash uint32, key, value []byte) {
 		return
 	}
 	room := len(value)
-	if room > old { // it grows: expect more of it
+	if room > old { // the value is growing, so expect more growth
 		room += room / 4
 	}
 	var flag uint32
@@ -120,8 +119,7 @@ func (t *table) insert(slot, hash uint32, r ref) {
 	}
 }
 
-// remove deletes a key if it is there. Where a snapshot may have the key, a
-// tombstone tells the next one.
+// remove deletes a key if it exists. If a snapshot may contain the key, it leaves a tombstone for the next snapshot.
 func (t *table) remove(er *era, hash uint32, key []byte) {
 	slot, r, ok := t.find(hash, key)
 	if !ok {

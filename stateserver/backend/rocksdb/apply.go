@@ -71,8 +71,8 @@ func (s *State) eachOp(sections []keyedstate.Section, f func(*pending) error) er
 	return nil
 }
 
-// build makes the batch of sections. Most operations are written unseen; the keys
-// of those that cannot be are read first, and have their value written.
+// build turns sections into Pebble batches. Most operations are written blindly. For the others, the key is read first, and the
+// resulting value is written.
 func (s *State) build(sections []keyedstate.Section, nowMs int64) error {
 	s.resetBatches()
 	o := overlay{s: s, nowMs: nowMs}
@@ -97,8 +97,7 @@ func (s *State) build(sections []keyedstate.Section, nowMs int64) error {
 	return o.write()
 }
 
-// inOrder is eachOp, with the operations of each section by key: what counts is the
-// order of operations on one key.
+// inOrder is like eachOp, but sorts the operations of each section by key. Only the order of operations on the same key matters.
 func (s *State) inOrder(sections []keyedstate.Section, f func(*pending) error) error {
 	defer s.letGo() // the input is only borrowed
 	s.ops, s.order = s.ops[:0], s.order[:0]

@@ -68,7 +68,7 @@ type Backend struct {
 	cache *pebble.Cache
 	files *pebble.FileCache
 	store *filestore.Store
-	// ownsStore is set if the node gave the backend none.
+	// ownsStore is set if the backend created its own file store, because the node gave it none.
 	ownsStore bool
 	fs        vfs.FS
 
@@ -128,7 +128,7 @@ func (b *Backend) Open(ctx context.Context, spec backend.Spec) (backend.State, e
 	if err := s.start(context.WithoutCancel(ctx), nil, nil, 0); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state %s: %w", spec.Name, err), s.Close())
 	}
-	// Everything is known of an empty state.
+	// The sizes of an empty state are known exactly.
 	clear(s.sizes)
 	s.unseen.lengths = lengths{readsLeft: leastReads}
 	return s, nil
@@ -154,10 +154,8 @@ const (
 	maxMemTable = 64 << 20
 )
 
-// memTableSize divides a quarter of the memory among the states: each has two
-// memtables most of the time, so the state that is opened as the n-th gets a
-// memtable of an n-th of an eighth. Pebble takes memtables out of the cache, so
-// the sum stays within the memory.
+// memTableSize divides a quarter of the memory among the states. Each usually has two memtables, so the n-th state to be opened
+// gets memtables of 1/(8n) of the memory. Pebble takes memtables out of the cache, so the total stays within the limit.
 func (b *Backend) memTableSize() uint64 {
 	size := uint64(maxMemTable)
 	for size > minMemTable && size > uint64(b.memory)/8/uint64(len(b.open)) {
@@ -166,13 +164,12 @@ func (b *Backend) memTableSize() uint64 {
 	return size
 }
 
-// baseLevel returns how large the level below level 0 becomes, with memtables of the
-// given size, before there is another one. Tables of memtables are merged with all
-// of it: were it much larger than they are, most of what is written would be old.
-// A checkpoint flushes a memtable long before it is full, hence the limit.
+// baseLevel returns the maximum size of the level below level 0, for memtables of the given size. Flushed tables are merged with
+// that whole level, so if it were much larger than they are, compactions would mostly rewrite old data. The size is capped because
+// a checkpoint flushes a memtable long before it is full.
 func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, 16<<20)) }
 
-// closedState is called by a state that is gone.
+// closedState unregisters a state that has been closed.
 func (b *Backend) closedState(s *State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

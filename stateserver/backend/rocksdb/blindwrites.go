@@ -4,13 +4,11 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// unseen decides which operations can be written without reading their key. It
-// keeps a few bytes for each of a number of slots, into which keys fall by their
-// hash: what it knows of a slot holds for every key in it.
+// unseen decides which operations can be written without reading their key. Keys are hashed into slots, each with a few bytes of
+// information that hold for every key in the slot.
 type unseen struct {
-	// waiting counts operations that were merged since a key was read. A key that
-	// meets a high count is read, so that none has many: a look at it would mean to
-	// apply all of them.
+	// waiting counts, for each slot, the operations merged since one of its keys was read. A high count forces a read, so that no
+	// key accumulates many operands, all of which a lookup would have to apply.
 	waiting []uint8
 	lengths lengths
 }
@@ -25,10 +23,10 @@ func slotOf(state uint32, hash uint64) uint64 {
 	return (hash ^ uint64(state)*0x9e3779b97f4a7c15) % slots
 }
 
-// plain reports whether a stored value is what PUT brings.
+// plain reports whether a state stores a PUT's value unchanged.
 func plain(st *keyedstate.StateConfig) bool { return st.Kind == keyedstate.KindValue && st.TTLMs == 0 }
 
-// findReads takes the keys that must be read into the overlay.
+// findReads adds the keys that must be read to the overlay.
 func (s *State) findReads(o *overlay, sections []keyedstate.Section) error {
 	if err := s.tendLengths(); err != nil {
 		return err

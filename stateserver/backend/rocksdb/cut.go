@@ -29,7 +29,7 @@ type capture struct {
 // treeCut is the cut of one tree.
 type treeCut struct {
 	*tree
-	lastSeq uint64 // of the last change that belongs to it
+	lastSeq uint64 // the sequence number of the last change in the cut
 	flushed <-chan struct{}
 }
 
@@ -41,7 +41,7 @@ func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
 	s.early.calm.Store(!slices.ContainsFunc(s.trees, func(t *tree) bool { return t.room.sinceCut > t.room.most }))
 	err := s.do("cut", func() error {
 		for _, t := range s.trees {
-			// A mark is no change: it has the number of the next one.
+			// A mark is not a change, so it gets the sequence number of the next change.
 			t.batch.Reset()
 			if err := errors.Join(t.batch.LogData([]byte{0}, nil), t.batch.Commit(pebble.NoSync)); err != nil {
 				return err

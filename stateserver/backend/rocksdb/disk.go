@@ -15,10 +15,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// disk is the file system of one tree. Nothing is made durable: working state does not
-// outlive the process, and what survives is uploaded. The first write below root
-// that fails, as on a full disk, loses the state; it and later ones succeed as far
-// as Pebble sees, which would otherwise try a flush for ever or end the process.
+// disk is the file system of one tree. It never syncs, because working state does not outlive the process, and checkpoints are
+// uploaded. The first failed write below root, as on a full disk, marks the state as lost. Pebble sees that write and later ones
+// succeed, because it would otherwise retry a flush forever or end the process.
 type disk struct {
 	vfs.FS
 	*life
@@ -29,7 +28,7 @@ type disk struct {
 	yield func()
 }
 
-// swallow returns what becomes of the error of a write to name.
+// swallow handles the error of a write to name, and returns the error that Pebble should see.
 func (d *disk) swallow(name string, err error) error {
 	if err == nil || !strings.HasPrefix(name, d.root) {
 		return err
@@ -81,8 +80,8 @@ func (d *disk) OpenDir(name string) (vfs.File, error) {
 	return &file{File: f, d: d, name: name}, nil
 }
 
-// Link implements vfs.FS. Where a file system has no hard links Pebble copies, but not
-// after EPERM, which is how Linux says so.
+// Link implements vfs.FS. Pebble copies a file if the file system has no hard links, but not after EPERM, which is how Linux
+// reports that.
 func (d *disk) Link(oldname, newname string) error {
 	err := d.FS.Link(oldname, newname)
 	if noLinks(err) {
@@ -133,7 +132,7 @@ func (f *file) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// Preallocate implements vfs.File. A disk that cannot is no reason to stop.
+// Preallocate implements vfs.File. It ignores a disk that cannot preallocate.
 func (f *file) Preallocate(offset, length int64) error {
 	_ = f.File.Preallocate(offset, length)
 	return nil

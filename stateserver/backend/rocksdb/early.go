@@ -126,7 +126,7 @@ func (e *earlyUploads) compacted(t *tree, c pebble.CompactionInfo) {
 	e.poke()
 }
 
-// begin learns from the base of a checkpoint what became of the previous ack.
+// begin learns from a checkpoint's base whether the previous ack became part of a completed checkpoint.
 func (e *earlyUploads) begin(checkpoint uint64, base *backend.Base) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// logger is Pebble's way to talk. It tells of every compaction at its level of
-// information, which is debugging here.
+// logger receives Pebble's log. Pebble logs every compaction at its info level, which becomes the debug level here.
 type logger struct {
 	log  *slog.Logger
 	fail func(error)
@@ -25,12 +24,11 @@ func (l *logger) Errorf(format string, args ...any) {
 	l.log.Warn("pebble: " + fmt.Sprintf(format, args...))
 }
 
-// errFatal is what Fatalf throws through Pebble into a method of this package.
+// errFatal is the value with which Fatalf panics through Pebble to a method of this package.
 var errFatal = errors.New("pebble has hit a fatal error")
 
-// Fatalf implements pebble.Logger. It must not return, and Pebble means it to end
-// the process: here only the state is lost. On the way of a call into this package
-// it unwinds to that call; a goroutine of Pebble's own ends.
+// Fatalf implements pebble.Logger. It must not return. Pebble expects it to end the process, but here only the state is lost.
+// Within a call from this package, it unwinds to that call; in one of Pebble's own goroutines, it ends that goroutine.
 func (l *logger) Fatalf(format string, args ...any) {
 	l.fail(fmt.Errorf("%w: %s", errFatal, fmt.Sprintf(format, args...)))
 	if calledFromHere() {
@@ -54,8 +52,8 @@ func calledFromHere() bool {
 	}
 }
 
-// guarded calls f and makes an error of a panic that comes out of Pebble: of its
-// Fatalf, or because a file on the disk is not what it wrote.
+// guarded calls f, and turns a panic from Pebble into an error. Such a panic comes from Fatalf, or from a file that differs from
+// what Pebble wrote.
 func guarded(fail func(error), f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

@@ -55,14 +55,14 @@ type lookup struct {
 	rows    []row
 	workers []worker
 
-	// For the choice among ways to look a batch up.
+	// These fields choose how a batch is looked up.
 	large    bool // tables hold more than memtables can
-	known    int  // keys until large is looked at again
+	known    int  // keys until large is computed again
 	absent   bool // most keys of the newest batch were not there
 	parallel bool // many reads of the newest batch had to wait
 }
 
-// row is what was found for a key: a part of the values of a worker.
+// row is the result for one key. It points into a worker's values.
 type row struct {
 	worker   *worker
 	from, to int

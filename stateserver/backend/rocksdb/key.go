@@ -13,7 +13,7 @@ const (
 	keyHeader = 6
 )
 
-// putHeader writes what stands before the user's key.
+// putHeader writes the prefix that precedes the user's key.
 func putHeader(dst []byte, state, group uint32) {
 	binary.BigEndian.PutUint32(dst, state)
 	binary.BigEndian.PutUint16(dst[groupAt:], uint16(group))
@@ -26,7 +26,7 @@ func appendKey(dst []byte, state, group uint32, key []byte) []byte {
 	return append(dst, key...)
 }
 
-// splitKey takes a key of the tree apart. ok is false for what is none.
+// splitKey splits a key of the tree into its parts. ok is false for an invalid key.
 func splitKey(k []byte) (state, group uint32, key []byte, ok bool) {
 	if len(k) < keyHeader {
 		return 0, 0, nil, false

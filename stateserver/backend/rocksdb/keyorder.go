@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// order puts keys into the order of the tree: neighbours share the way through
-// memtables and blocks, which is what a look-up or a write costs.
+// order sorts keys into the order of the tree. Neighbouring keys share their path through memtables and blocks, which is the main
+// cost of a lookup or a write.
 type order []place
 
-// place is a key, by its number in the batch.
+// place identifies a key by its index in the batch.
 type place struct {
 	prefix uint64 // key group, and the first 6 bytes of the user's key
 	at     uint32

@@ -13,7 +13,7 @@ import (
 type lengths struct {
 	// bounds has the bound of each slot in bytes; nil means that all are 0.
 	bounds []uint32
-	// unknown is set while the bounds say nothing, because the tree was restored or loaded.
+	// unknown is set while the bounds are invalid, because the tree was restored or loaded.
 	unknown bool
 	// readsLeft is how many more keys are read because of their bounds before the next survey begins.
 	readsLeft int64
@@ -66,8 +66,8 @@ func (l *lengths) grow(slot uint64, p *pending, limit int64) bool {
 	return fits
 }
 
-// mayGrow returns what an operand can add to a stored value at most. With a TTL each
-// element or entry has a time of 8 bytes; it has itself 4 at least.
+// mayGrow returns the most that an operand can add to a stored value. With a TTL, each element or entry, which takes at least 4
+// bytes, gains a timestamp of 8 bytes.
 func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
 	if st.TTLMs > 0 {
 		return 3 * int64(len(operand))

@@ -12,7 +12,7 @@ type life struct {
 	ctx  context.Context
 	stop context.CancelFunc
 	log  *slog.Logger
-	// waits is set if reads wait for a storage that is away, instead of failing.
+	// waits is set if reads wait for an unreachable storage instead of failing.
 	waits atomic.Bool
 	// warned is the minute of the last warning about that.
 	warned atomic.Int64

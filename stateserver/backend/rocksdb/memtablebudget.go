@@ -1,15 +1,14 @@
 package rocksdb
 
-// room keeps the memtable from becoming full while a cut is taken: what is full is
-// flushed, and would get into the cut.
+// room keeps the memtable from filling up while a cut is being taken, because a full memtable is flushed and would become part of
+// the cut.
 type room struct {
 	most uint64 // bytes of the largest memtable
 
-	// size is what the memtable holds at least: Pebble begins with firstMemTable
-	// and doubles it with each one that became full, up to most. So after size
-	// bytes it is twice that, whatever happened.
+	// size is the minimum capacity of the memtable. Pebble starts with firstMemTable, and doubles the size each time one fills up,
+	// up to most. So after size more bytes, the capacity has certainly doubled.
 	size, toSize uint64
-	// sinceCut is what the changes since the last cut take at most.
+	// sinceCut is an upper bound on the size of the changes since the last cut.
 	sinceCut uint64
 }
 
@@ -18,10 +17,9 @@ const (
 	// emptyMemTable is more than what an empty memtable takes.
 	emptyMemTable = 32 << 10
 
-	// An entry in a memtable is a node of a skip list: 24 bytes, 8 a level, key, 8
-	// bytes of sequence number, value, padding; the batch has at least key, value
-	// and 3 bytes. While it is written there must be room for 20 levels.
-	// Afterwards it has 1.6 on average: 4 are out of reach of chance.
+	// An entry in a memtable is a skip list node: 24 bytes, 8 for each level, the key, 8 bytes of sequence number, the value, and
+	// padding. In the batch it takes at least key, value and 3 bytes. While an entry is written, there must be room for 20 levels.
+	// Afterwards entries average 1.6 levels, so an average of 4 is practically impossible.
 	entryRoom  = 24 + 20*8 + 8 + 8
 	entryTakes = 24 + 4*8 + 8 + 8
 )

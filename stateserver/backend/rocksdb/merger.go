@@ -12,11 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// mergerName is kept in each tree; a tree is opened with the merger of its name.
+// mergerName is stored in each tree. Pebble opens a tree only with a merger of the same name.
 const mergerName = "holdfast.keyed.1"
 
-// newMerger returns the merge operator of a tree: it makes a value of the
-// operations on it exactly as keyed would have, one after the other.
+// newMerger returns the merge operator of a tree. It applies a key's operations in order, exactly as package keyed would.
 func newMerger(cfg *keyedstate.SpaceConfig) *pebble.Merger {
 	return &pebble.Merger{Name: mergerName, Merge: func(key, value []byte) (pebble.ValueMerger, error) {
 		state, _, _, ok := splitKey(key)
@@ -33,15 +32,14 @@ func newMerger(cfg *keyedstate.SpaceConfig) *pebble.Merger {
 	}}
 }
 
-// merge collects what a tree has for one key. Pebble hands it either from the
-// newest on or from the oldest on.
+// merge collects the operands of one key. Pebble passes them either newest first or oldest first.
 type merge struct {
 	st *keyedstate.StateConfig
-	// base is the stored value below the operations, if it was met.
+	// base is the stored value that precedes the operations, if one was found.
 	base  []byte
 	found bool // the base is a value
 	met   bool // there is no need to know what is older
-	// ops are in the order in which they came; neighbours that can be one are.
+	// ops holds the operations in the order of arrival. Adjacent ones are folded where possible.
 	ops   []operand
 	newer bool // from the oldest on
 	room  [1]operand
@@ -77,7 +75,7 @@ func (m *merge) MergeNewer(v []byte) error {
 	}
 	if !m.newer {
 		m.newer = true
-		slices.Reverse(m.ops) // of the operand that came first
+		slices.Reverse(m.ops) // reverse the operations of the first operand
 	}
 	if v[0] != tagOps {
 		m.ops, m.met = m.ops[:0], false // a value replaces what is older
@@ -103,8 +101,7 @@ func (m *merge) setBase(v []byte) error {
 	return nil
 }
 
-// add takes one operation, whose value is only borrowed. It becomes one with the
-// last if it can.
+// add adds one operation, whose value is only borrowed. It folds the operation into the previous one if possible.
 func (m *merge) add(o *operand) {
 	if n := len(m.ops); n > 0 && m.fold(&m.ops[n-1], o) {
 		return
@@ -154,7 +151,7 @@ func (m *merge) Finish(includesBase bool) ([]byte, io.Closer, error) {
 	return out, nil, nil
 }
 
-// joinLists makes neighbouring APPENDs one.
+// joinLists combines adjacent APPENDs.
 func (m *merge) joinLists() {
 	if m.st.Kind != keyedstate.KindList || m.st.TTLMs > 0 || len(m.ops) == 0 {
 		return

@@ -123,6 +123,6 @@ func (m *meta) check() error {
 var (
 	// tableRE matches the name of a table in a snapshot: the prefix of its tree, and its file name.
 	tableRE = regexp.MustCompile(`^([0-9]+_)?([0-9]{6,20}\.sst)$`)
-	// smallRE are the other files that a tree needs.
+	// smallRE matches the names of the other files that a tree needs.
 	smallRE = regexp.MustCompile(`^(MANIFEST-[0-9]+|OPTIONS-[0-9]+|CURRENT|marker\.[a-z-]+\.[0-9]+\.[A-Za-z0-9-]+)$`)
 )

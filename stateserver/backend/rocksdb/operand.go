@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// What the tree has for a key begins with a tag:
+// The stored value of a key begins with a tag:
 //
 //	tagValue:  the stored value
 //	tagOps:    operations that are not applied yet, oldest first, each
@@ -19,13 +19,13 @@ const (
 	tagOps    byte = 1
 	tagAbsent byte = 2
 
-	// timedOp is set in the op where the state has a TTL: the operation has its time.
+	// timedOp is set in the op of a state with a TTL, whose operations carry a timestamp.
 	timedOp byte = 0x80
 )
 
 var errValue = errors.New("the database has a value that this backend did not write")
 
-// operand is one operation that waits for its value.
+// operand is one operation that has not been applied to its value yet.
 type operand struct {
 	op    keyedstate.Op
 	timed bool
@@ -90,8 +90,7 @@ func nextOperand(list []byte) (o operand, rest []byte, err error) {
 	return o, rest, nil
 }
 
-// stored takes the tag off what a read returns; ok is false where the key is
-// absent.
+// stored strips the tag from the result of a read. ok is false if the key is absent.
 func stored(v []byte) (value []byte, ok bool, err error) {
 	switch {
 	case len(v) > 0 && v[0] == tagValue:

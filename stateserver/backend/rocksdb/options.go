@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// formatVersion is Pebble's format of what is written, in checkpoints too. A later
-// Pebble reads it.
+// formatVersion is the Pebble format of all files, including those in checkpoints. Later versions of Pebble can read it.
 const formatVersion = pebble.FormatColumnarBlocks
 
 // memTables is how many memtables a state may have before writes wait: the one
@@ -30,12 +29,12 @@ func (t *tree) options() *pebble.Options {
 		FS:                          t.fs,
 		Merger:                      newMerger(&t.stored),
 		FormatMajorVersion:          formatVersion,
-		DisableWAL:                  true, // a checkpoint is what survives, not the working state
+		DisableWAL:                  true, // durability comes from checkpoints
 		NoSyncOnClose:               true,
 		BytesPerSync:                filestore.PacedBytes,
 		MemTableStopWritesThreshold: memTables,
 		L0CompactionThreshold:       8,  // four overlapping flushes, as in RocksDB
-		L0CompactionFileThreshold:   64, // or keys that arrive in order would pile up there
+		L0CompactionFileThreshold:   64, // otherwise keys that arrive in order would pile up in level 0
 		L0StopWritesThreshold:       64,
 		MaxManifestFileSize:         manifestBytes,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
@@ -49,7 +48,7 @@ func (t *tree) options() *pebble.Options {
 	return o
 }
 
-// readerOptions are those for reading a single table of a tree, past its cache.
+// readerOptions returns the options for reading a single table of a tree without its cache.
 func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
 	o := tree.Clone()
 	o.EnsureDefaults()
@@ -59,8 +58,8 @@ func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
 // errWrongBytes means that a copy of a table, or a range of it from elsewhere, was damaged. Another copy may be intact.
 var errWrongBytes = errors.New("wrong bytes were read from a table")
 
-// events turns what Pebble finds in the background into the loss of the state: a
-// flush that fails would be tried for ever, with writers waiting for it.
+// events turns Pebble's background errors into the loss of the state. Pebble would otherwise retry a failed flush forever, while
+// writers wait for it.
 func (t *tree) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {

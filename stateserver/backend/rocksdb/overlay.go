@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// overlay is some keys of the tree with the operations of one batch on top.
+// overlay holds some keys of the tree, with the operations of one batch applied to them.
 type overlay struct {
 	s     *State
 	nowMs int64
@@ -18,7 +18,7 @@ type overlay struct {
 	key   []byte
 }
 
-// held is what a key holds.
+// held is the current value of a key in the overlay.
 type held struct {
 	// tree stores the key under the given number of its state.
 	tree   *tree
@@ -28,7 +28,7 @@ type held struct {
 	found  bool
 }
 
-// want takes the key of an operation in.
+// want adds the key of an operation to the overlay.
 func (o *overlay) want(p *pending) {
 	o.key = appendKey(o.key[:0], p.st.ID, p.group, p.key)
 	if o.keys[string(o.key)] == nil {
@@ -39,7 +39,7 @@ func (o *overlay) want(p *pending) {
 	}
 }
 
-// find returns what the key of an operation holds, nil if it was not taken in.
+// find returns the current value of an operation's key, or nil if the key is not in the overlay.
 func (o *overlay) find(p *pending) *held {
 	o.key = appendKey(o.key[:0], p.st.ID, p.group, p.key)
 	return o.keys[string(o.key)]
@@ -65,7 +65,7 @@ func (o *overlay) apply(p *pending, h *held) (grown int64, err error) {
 	return h.bytes(len(p.key)) - before, nil
 }
 
-// bytes returns what the key counts for.
+// bytes returns how much the key adds to the size of its state.
 func (h *held) bytes(key int) int64 {
 	if !h.found {
 		return 0
@@ -89,7 +89,7 @@ func (o *overlay) read(h *held) error {
 	return errors.Join(err, closer.Close())
 }
 
-// write adds what the keys hold now to the batches.
+// write adds the current values of the keys to the batches.
 func (o *overlay) write() error {
 	for key, h := range o.keys {
 		o.key = append(binary.BigEndian.AppendUint32(o.key[:0], h.number), key[groupAt:]...)
@@ -100,9 +100,8 @@ func (o *overlay) write() error {
 	return nil
 }
 
-// refusal is an error that is the caller's: nothing has happened, and the state is
-// not lost.
+// refusal wraps an error that the caller caused. Nothing has changed, and the state is not lost.
 type refusal struct{ error }
 
-// Unwrap returns what is told to the caller.
+// Unwrap returns the error that the caller gets.
 func (r refusal) Unwrap() error { return r.error }

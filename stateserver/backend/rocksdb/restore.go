@@ -50,7 +50,7 @@ func (s *State) Adopt(ctx context.Context, files backend.Files, from []backend.D
 	return s.restoreError(s.start(ctx, files, donors, s.b.eagerBytes))
 }
 
-// restoreError loses the state if a restore has failed, and returns the first cause.
+// restoreError marks the state as lost if a restore has failed, and returns the first cause.
 func (s *State) restoreError(err error) error {
 	if err == nil {
 		return nil

@@ -41,7 +41,7 @@ func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 func (s *State) scanPage(page *keyedstate.Page, state int, after keyedstate.Cursor, limit, maxBytes int) (done bool, err error) {
 	from := groupStart(after.KeyGroup)
 	if after.AfterKey {
-		from = append(append(from, after.Key...), 0) // the next key there can be
+		from = append(append(from, after.Key...), 0) // the smallest key after the cursor
 	}
 	c := s.layout.from(state, from)
 	for c.next() {

@@ -33,7 +33,7 @@ type State struct {
 	// mayHaveRows says of each state whether it may have lists or maps that are kept by entry.
 	mayHaveRows []bool
 
-	// Of Apply and Get.
+	// Scratch memory of Apply and Get.
 	check   keyedstate.Batch
 	key     []byte // scratch memory
 	value   []byte // scratch memory
@@ -66,8 +66,7 @@ func (s *State) configure(cfg keyedstate.SpaceConfig) {
 // HasNoRows reports that the state at an index certainly has no list or map that is kept by entry. It saves package byentry a search.
 func (s *State) HasNoRows(state int) bool { return !s.mayHaveRows[state] }
 
-// do calls f on the trees. Its error, or one of the background, loses the state,
-// unless it is a refusal.
+// do calls f on the trees. An error from f or from background work marks the state as lost, unless it is a refusal.
 func (s *State) do(what string, f func() error) error {
 	if err := s.alive(); err != nil {
 		return err
@@ -82,7 +81,7 @@ func (s *State) do(what string, f func() error) error {
 	return s.alive()
 }
 
-// changed forgets what is known of the contents, because the tables are other ones.
+// changed forgets what is known about the contents, because the tables were replaced.
 func (s *State) changed() {
 	for i := range s.sizes {
 		s.sizes[i] = size{unknown: true}
@@ -90,7 +89,7 @@ func (s *State) changed() {
 	s.unseen.lengths.forget()
 }
 
-// alive returns why the state is lost.
+// alive returns nil, or the reason why the state is lost.
 func (s *State) alive() error {
 	if err := s.err(); err != nil {
 		return fmt.Errorf("state %s is lost: %w", s.name, err)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// sweeper walks through the states with a TTL, round after round, and removes what has expired. Batches pay for the walk; the clock
-// drives it while they are too few.
+// sweeper repeatedly walks through the states with a TTL, and removes expired entries. Each batch advances the walk, and the clock
+// does so while batches are rare.
 type sweeper struct {
 	states []int    // indexes in cfg.States of those with a TTL
 	state  int      // index in states

@@ -29,7 +29,7 @@ type tree struct {
 	readerOptions sstable.ReaderOptions
 	// inLastCut has the tables of the last cut, or those that were restored.
 	inLastCut []*table
-	// abandoned is set if Pebble was left in the middle of something, so that closing it would wait for ever.
+	// abandoned is set if Pebble was interrupted in the middle of an operation, so that closing it would block forever.
 	abandoned atomic.Bool
 }
 
@@ -52,7 +52,7 @@ func (s *State) addTree() (*tree, error) {
 
 func (t *tree) dir() string { return filepath.Dir(t.fs.root) }
 
-// fail loses the state for an error that Pebble has reported.
+// fail marks the state as lost because of an error that Pebble has reported.
 func (t *tree) fail(err error) {
 	if errors.Is(err, errFatal) {
 		t.abandoned.Store(true)

@@ -4,18 +4,17 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// size is what is known of the bytes of a state that has a limit. Far below the
-// limit it is an upper bound, which costs no read: every operation counts as a new
-// key. When that reaches the limit the state is counted, and from then on its size
-// is exact, for which each operation reads its key, until it is far below again.
+// size tracks the bytes of a state that has a limit. Far below the limit it is an upper bound that needs no reads, because every
+// operation counts as a new key. When that bound reaches the limit, the state is counted. The size is then exact, and each
+// operation reads its key, until the state is far below the limit again.
 type size struct {
 	bytes   int64
 	exact   bool
 	unknown bool // after a restore: count first
 }
 
-// admit refuses sections after which a state would be above its limit, as keyed
-// does. Nothing has happened then, but that what was over may be gone.
+// admit refuses sections that would leave a state above its limit, as package keyed does. Nothing changes then, except that expired
+// entries may have been removed.
 func (s *State) admit(sections []keyedstate.Section, nowMs int64) error {
 	if !s.limited {
 		return nil
@@ -39,7 +38,7 @@ func (s *State) admit(sections []keyedstate.Section, nowMs int64) error {
 	return nil
 }
 
-// admitState is admit for one state. What is over does not make it too large.
+// admitState is admit for one state. Expired entries do not count towards its size.
 func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (swept bool, err error) {
 	st, z := &s.cfg.States[i], &s.next[i]
 	for {
@@ -69,8 +68,7 @@ func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (s
 	}
 }
 
-// measure makes z exact if the bound could reach the limit, and lets go of
-// exactness far below it.
+// measure makes z exact if the bound could reach the limit, and stops tracking it exactly when it is far below.
 func (s *State) measure(z *size, state int, bound int64) error {
 	st := &s.cfg.States[state]
 	if z.exact {

@@ -3,7 +3,7 @@
 
 const root = document.documentElement;
 
-// Before anything is painted. A browser may forbid storage.
+// This runs before anything is painted. A browser may forbid storage.
 try {
   if (localStorage.theme) root.dataset.theme = localStorage.theme;
 } catch {}
@@ -19,8 +19,8 @@ function offerThemes(button) {
   button.hidden = false;
 }
 
-// morph changes the children of an element into those of another one. What is the same stays, and with it the focus, the
-// selection and what is scrolled. Forms, and whether details are open, are the reader's.
+// morph changes the children of an element to match those of another. Unchanged nodes stay, and keep their focus, selection and
+// scroll position. Forms and the open state of details are left as the reader set them.
 function morph(old, next) {
   const wanted = [...next.childNodes];
   wanted.forEach((node, i) => {

@@ -40,7 +40,7 @@ within a second. Every node needs the same file, so copy it to the other machine
 	return cmd
 }
 
-// doTokens is do for a command about the file of tokens.
+// doTokens is like Do, for a command that works on the token file.
 func (a *Commands) doTokens(given *string, f func(file string, args []string) error) func(*cobra.Command, []string) error {
 	return a.Do(func(_ context.Context, args []string) error {
 		if *given != "" {
@@ -164,7 +164,7 @@ func (a *Commands) tokenRevokeCommand(file *string) *cobra.Command {
 	}
 }
 
-// certificateFlags are those of `certificate create`.
+// certificateFlags holds the flags of `certificate create`.
 type certificateFlags struct {
 	dir, out, validFor string
 	groups, hosts      []string
@@ -255,7 +255,7 @@ func (a *Commands) createCertificate(name string, f certificateFlags) error {
 	})
 }
 
-// mayWriteCertificate keeps files that are there, and the authorities in dir in any case.
+// mayWriteCertificate refuses to overwrite existing files unless replace is set, and always protects the CAs in dir.
 func mayWriteCertificate(out, dir string, replace bool) error {
 	for _, ending := range []string{".crt", ".key"} {
 		old, err := os.Stat(out + ending)
@@ -277,7 +277,8 @@ func mayWriteCertificate(out, dir string, replace bool) error {
 // InitDir is where `holdfast init` works without --dir.
 const InitDir = "holdfast-cluster"
 
-// initialized returns the directory TLSDir of what `holdfast init` has made in dir, else of the current local cluster, else in initDir.
+// initialized returns the TLS directory that `holdfast init` has created. It looks in dir, or else in the current local cluster, or
+// else in InitDir.
 func initialized(dir string) (string, error) {
 	tried := []string{dir}
 	if dir == "" {

@@ -109,7 +109,7 @@ func (a *Commands) quotaRemoveCommand() *cobra.Command {
 	}
 }
 
-// changeQuota makes a change, unless it is nil, and prints the quotas as they are then.
+// changeQuota applies a change, unless it is nil, and prints the resulting quotas.
 func (a *Commands) changeQuota(ctx context.Context, change *holdfastv1.SetQuotaRequest) error {
 	if change != nil {
 		if err := coordinator.CheckSubject(change.Quota.Subject); err != nil {

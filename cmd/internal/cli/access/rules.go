@@ -103,7 +103,7 @@ func grantTable(grants []*holdfastv1.Grant) render.Table {
 	return t
 }
 
-// maxRuleTries is how often a change is made again of rules that others change meanwhile.
+// maxRuleTries is how often a change is retried when others change the rules concurrently.
 const maxRuleTries = 20
 
 // ChangeRules reads the access rules, applies a change, stores the result, and returns the differences.
@@ -116,7 +116,7 @@ func (a *Commands) ChangeRules(ctx context.Context, force bool, change func(*hol
 				return err
 			}
 			if sent != nil && len(rules.Changes(sent, got.Rules)) == 0 {
-				return nil // they were set, and the answer was lost
+				return nil // the rules were set, but the answer was lost
 			}
 			if sent, err = changed(got.Rules, change); err != nil {
 				return err
@@ -194,7 +194,7 @@ func (f *grantFlags) register(cmd *cobra.Command, without string) {
 	core.CompleteFlag(cmd, "role", core.FixedWords(strings.Split(rules.RoleNames, ", ")...))
 }
 
-// read checks the flags, and gives the roles.
+// read validates the flags, and returns the roles.
 func (f *grantFlags) read(cmd *cobra.Command) (roles []holdfastv1.Role, err error) {
 	switch named := slices.DeleteFunc([]string{f.user, f.group, f.secret, f.reads, f.writes}, func(s string) bool { return s == "" }); {
 	case len(named) != 1:

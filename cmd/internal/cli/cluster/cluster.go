@@ -34,12 +34,12 @@ func tlsDirFlag(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "tls-dir", "", "directory with the certificates of the nodes and of clients; later starts use it too")
 }
 
-// startFlags are those of `cluster start`.
+// startFlags holds the flags of `cluster start`.
 type startFlags struct {
 	dir, tlsDir      string
 	count, basePort  int
 	roots, dataRoots []string
-	// chosen says that dir was not given.
+	// chosen is set if the command chose dir because the user gave none.
 	chosen bool
 }
 
@@ -111,7 +111,7 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 	if err != nil {
 		return err
 	}
-	// Before they serve: `cluster stop` and `cluster status` are to find what was started.
+	// Do this before the nodes serve, so that `cluster stop` and `cluster status` can find them.
 	notCurrent := a.MakeCurrent(c)
 	if err := a.waitServing(ctx, c, added); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 	return a.tellCurrent(c, notCurrent)
 }
 
-// tellCurrent says how the cluster is used from here on.
+// tellCurrent prints how to use the cluster from now on.
 func (a *Commands) tellCurrent(c *nodes.Cluster, notCurrent error) error {
 	switch {
 	case notCurrent != nil:
@@ -162,7 +162,7 @@ func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (st
 	return started, added, err
 }
 
-// waitServing waits until the nodes serve. New roots with which they do not are not kept.
+// waitServing waits until the nodes serve. If they fail to, newly added roots are not kept.
 func (a *Commands) waitServing(ctx context.Context, c *nodes.Cluster, added []string, names ...string) error {
 	progress := render.StartProgress(a.Stderr, "waiting until the nodes serve")
 	err := c.WaitServing(ctx, servingLimit, names...)
@@ -188,7 +188,7 @@ type nodeView struct {
 type startedView struct {
 	Dir     string `json:"dir"`
 	Address string `json:"address"`
-	// Environment is what else clients need.
+	// Environment lists the other variables that clients need.
 	Environment []string   `json:"environment,omitempty"`
 	Nodes       []nodeView `json:"nodes"`
 }
@@ -236,7 +236,7 @@ func (a *Commands) printStarted(c *nodes.Cluster, started []nodes.Node, names ..
 		if render.IsTerminal(w) {
 			return nil
 		}
-		// For scripts that take these lines.
+		// These lines are meant for scripts.
 		_, err := fmt.Fprintf(w, "\nexport HOLDFAST_ADDRESS=%s\n", v.Address)
 		for _, variable := range v.Environment {
 			fmt.Fprintf(w, "export %s\n", variable)

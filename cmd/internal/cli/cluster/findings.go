@@ -10,10 +10,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// finding is one thing that is not as it should be, and what to do about it.
+// finding describes one problem of a cluster, and what to do about it.
 type finding struct {
-	// Level is error (the cluster does not work), warning (it works with less
-	// than it has) or note.
+	// Level is error (the cluster does not work), warning (the cluster is degraded) or note.
 	Level string `json:"level"`
 	// Code names the kind, for programs.
 	Code    string `json:"code"`
@@ -28,15 +27,15 @@ const (
 	levelNote    = "note"
 )
 
-// farBehind is how many entries a node may lack before that is told: more than
-// comes between two looks of a busy cluster.
+// farBehind is how many entries a node may lag before that is reported. It exceeds what a busy cluster commits between two status
+// calls.
 const farBehind = 20_000
 
-// agentSilence is how long an agent may be silent before that is told.
+// agentSilence is how long an agent may be silent before that is reported.
 const agentSilence = 15 * time.Second
 
-// diagnose tells what is wrong with a cluster, from what its nodes say. answers
-// has the view of each member, nil where there is none.
+// diagnose derives the problems of a cluster from its nodes' answers. answers has the view of each member, or nil if it did not
+// answer.
 func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse) []finding {
 	newest := newestOf(answers)
 	var out []finding
@@ -102,7 +101,7 @@ func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []f
 	majority := voters/2 + 1
 	switch {
 	case there < majority && works:
-		// A leader without a majority is none after a moment: the others answer it, if not this command.
+		// A leader without a majority steps down quickly, so the others must be reachable for the leader, if not for this command.
 	case there < majority:
 		out = append(out, finding{levelError, "NO_QUORUM", "", fmt.Sprintf("%d of %d voters answer, %d are needed: nothing can be written or read", there, voters, majority),
 			"start the nodes that are down; if the disks of a majority are lost: holdfast snapshot restore"})
@@ -114,7 +113,7 @@ func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []f
 	return out
 }
 
-// judgeNode tells what is wrong with one node.
+// judgeNode returns the problems of one node.
 func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeResponse, head uint64) *finding {
 	listed := false
 	for _, o := range newest.Members {
@@ -146,7 +145,7 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 	return nil
 }
 
-// versions tells of nodes with different builds.
+// versions reports nodes that run different builds.
 func versions(v statusView) []finding {
 	by := map[string][]string{}
 	var order []string
@@ -183,7 +182,7 @@ func printFindings(w io.Writer, findings []finding) error {
 	return nil
 }
 
-// verdict returns the error of `cluster status --check`: by the worst finding.
+// verdict returns the error of `cluster status --check`, which depends on the worst finding.
 func verdict(findings []finding) error {
 	worst := ""
 	for _, f := range findings {

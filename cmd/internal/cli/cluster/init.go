@@ -96,7 +96,7 @@ func (a *Commands) initLocal(ctx context.Context, dir, admin string, count int) 
 	if err := a.startCluster(ctx, startFlags{dir: dir, tlsDir: tls, count: count}); err != nil {
 		return err
 	}
-	// As a rule, too: so it is in backups, and holds for nodes that are started by hand.
+	// Also store it as a rule, so that it is in backups and applies to nodes that are started by hand.
 	if _, err := a.OpenLocal(dir); err != nil {
 		return err
 	}

@@ -147,7 +147,7 @@ func (a *Commands) nodeAddCommand() *cobra.Command {
 
 func (a *Commands) growLocal(ctx context.Context, c *nodes.Cluster) error {
 	if _, err := procs.Find("holdfastd", "HOLDFASTD"); err != nil {
-		return err // before the node is in the file
+		return err // fail before the node is added to the file
 	}
 	n, err := c.Grow()
 	if err != nil {

@@ -54,15 +54,14 @@ leader. An existing file is replaced only when the new one is complete and verif
 	return cmd
 }
 
-// saveSnapshot writes a file beside the one that is wanted, and puts it in its
-// place when it is complete.
+// saveSnapshot writes the snapshot to a temporary file, and renames that once it is complete.
 func (a *Commands) saveSnapshot(ctx context.Context, file string, stale bool) (info raftstore.SnapshotInfo, err error) {
 	tmp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".part-*")
 	if err != nil {
 		return info, fmt.Errorf("write %s: %w", file, err)
 	}
 	defer func() {
-		_ = tmp.Close() // closed before, if all is well
+		_ = tmp.Close() // already closed on success
 		_ = os.Remove(tmp.Name())
 	}()
 	err = a.WithClusterProgress("waiting for the snapshot", func(c *connect.Cluster, p *render.Progress) error {
@@ -96,8 +95,7 @@ func syncDir(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// receiveSnapshot streams from one node; a file that another one began is begun
-// anew.
+// receiveSnapshot streams a snapshot from one node. It discards anything that another node has already sent.
 func receiveSnapshot(ctx context.Context, conn grpc.ClientConnInterface, stale bool, out *os.File, p *render.Progress) error {
 	if err := out.Truncate(0); err != nil {
 		return err
@@ -154,7 +152,7 @@ func openSnapshot(file string) (*os.File, error) {
 	file = strings.TrimPrefix(file, "file://") // as `snapshot list` shows it
 	info, err := os.Stat(file)
 	if err == nil && info.IsDir() {
-		if f, err := os.Open(filepath.Join(file, "cluster.snap")); err == nil { // of a backup of the schedule
+		if f, err := os.Open(filepath.Join(file, "cluster.snap")); err == nil { // the directory of a scheduled backup
 			return f, nil
 		}
 	}
@@ -169,7 +167,7 @@ func openSnapshot(file string) (*os.File, error) {
 	return os.Open(file)
 }
 
-// plain leaves the package names out of a sentence for a person.
+// plain removes package prefixes from an error message.
 func plain(err error) string { return strings.ReplaceAll(err.Error(), "raftstore: ", "") }
 
 func badSnapshot(file string, err error) error {
@@ -193,7 +191,7 @@ type snapshotJobView struct {
 	view.Job
 	KeyedBytes  uint64            `json:"keyed_bytes"`
 	Checkpoints []view.Checkpoint `json:"checkpoints"`
-	// Sinks are the exactly-once ones.
+	// Sinks lists the exactly-once sinks.
 	Sinks []view.Sink `json:"sinks,omitempty"`
 }
 

@@ -61,8 +61,8 @@ works but has a problem, and 4 if it does not work.`,
 	return cmd
 }
 
-// showLocalStatus fails where no node answers, as a look by address does, unless the
-// directory was named.
+// showLocalStatus shows the status of a local cluster. It fails if no node answers, as the status by address does, unless the user
+// named the directory.
 func (a *Commands) showLocalStatus(ctx context.Context, watch, check, named bool, c *nodes.Cluster) error {
 	client, err := c.ClientTLS().Open()
 	if err != nil {
@@ -80,8 +80,7 @@ func (a *Commands) showLocalStatus(ctx context.Context, watch, check, named bool
 	return err
 }
 
-// showStatus shows one look, or more with --watch. With --check the findings of
-// the last one decide.
+// showStatus shows the status once, or repeatedly with --watch. With --check, the last status decides the exit code.
 func (a *Commands) showStatus(ctx context.Context, watch, check bool, look func(context.Context) (core.Screen, error)) error {
 	var last statusView
 	err := a.ShowOrWatch(ctx, watch, nil, func(ctx context.Context) (core.Screen, error) {
@@ -95,7 +94,7 @@ func (a *Commands) showStatus(ctx context.Context, watch, check bool, look func(
 	return verdict(last.Findings)
 }
 
-// memberView is one node: its process where it is local, and its own view.
+// memberView describes one node: its process if it is local, and its own view of the cluster.
 type memberView struct {
 	Name            string `json:"name"`
 	NodeID          string `json:"node_id,omitempty"`
@@ -114,26 +113,26 @@ type memberView struct {
 	MinClusterVersion uint32 `json:"min_cluster_version,omitempty"`
 	MaxClusterVersion uint32 `json:"max_cluster_version,omitempty"`
 	Error             string `json:"error,omitempty"`
-	// Agent: it never has a vote. Of agents there is what the other nodes know.
+	// Agent is set for an agent, which never votes. Agents are described only from what other nodes know.
 	Agent bool `json:"agent,omitempty"`
 
-	// dir is that of the local cluster.
+	// dir is the directory of the local cluster.
 	dir string
-	// asked is where the node answered, of the addresses that the command was given.
+	// asked is the address, among those given to the command, at which the node answered.
 	asked string
-	// elsewhere: it answers at asked, and not at ClientAddress.
+	// elsewhere is set if the node answers at asked but not at ClientAddress.
 	elsewhere bool
-	// cutOff is why what it was asked did not get to the leader that it knows.
+	// cutOff is why a request to this node did not reach the leader that it knows.
 	cutOff string
 }
 
 type statusView struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Leader    string `json:"leader,omitempty"`
-	// ClusterVersion is the committed one.
+	// ClusterVersion is the committed cluster version.
 	ClusterVersion uint32       `json:"cluster_version,omitempty"`
 	Members        []memberView `json:"members"`
-	// Findings are what is wrong, and what to do; none: all is well.
+	// Findings lists the problems, with advice. It is empty if all is well.
 	Findings []finding `json:"findings"`
 }
 
@@ -190,7 +189,7 @@ func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (cor
 		})
 	}
 	if len(members) == 0 {
-		// A node that was not taken into a cluster yet knows only itself.
+		// A node that has not been added to a cluster yet knows only itself.
 		members = []memberView{{Name: "-", NodeID: answer.GetNodeId(), ClientAddress: c.Addresses()[0], State: stateUnreachable}}
 	}
 	for i := range members {
@@ -207,7 +206,7 @@ func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (cor
 	return a.seenStatus(lookAt(ctx, members, c.Client())), nil
 }
 
-// lookAt fills in what each node that is not stopped says of itself.
+// lookAt asks each node that is not stopped for its own view.
 func lookAt(ctx context.Context, members []memberView, client *grpctls.Client) statusView {
 	slices.SortFunc(members, func(a, b memberView) int { return strings.Compare(a.Name, b.Name) })
 	v := statusView{Members: members}
@@ -228,7 +227,7 @@ func lookAt(ctx context.Context, members []memberView, client *grpctls.Client) s
 		v.ClusterID = answer.GetClusterId()
 		members[i].fill(answer)
 		v.ClusterVersion = max(v.ClusterVersion, answer.GetClusterVersion())
-		// Of several views the one of the newest term is right.
+		// If views differ, the one with the newest term is right.
 		if answer.GetLeaderId() != "" && answer.GetTerm() >= best {
 			best, v.Leader = answer.GetTerm(), nameOf(answer, answer.GetLeaderId())
 		}
@@ -238,7 +237,8 @@ func lookAt(ctx context.Context, members []memberView, client *grpctls.Client) s
 	return v
 }
 
-// agents are those that a node knows of. They are not asked: their client addresses are for who is beside them.
+// agents returns the agents that a node knows of. They are not asked directly, because their client addresses are meant for their
+// own machines.
 func agents(view *holdfastv1.ClusterServiceDescribeResponse) (out []memberView) {
 	for _, m := range view.GetMembers() {
 		if !m.GetAgent() {
@@ -291,11 +291,11 @@ func (m *memberView) ask(ctx context.Context, address string, client *grpctls.Cl
 	return answer, nil
 }
 
-// leaderLimit bounds a question that a follower passes on.
+// leaderLimit is the timeout of a request that a follower forwards to the leader.
 const leaderLimit = 3 * time.Second
 
-// wayToLeader asks a follower for a job that is none, which only the leader can tell. It gives
-// the reason if the leader was not asked.
+// wayToLeader checks that a follower can reach the leader, by asking for a job that does not exist, which only the leader can
+// confirm. It returns the reason if the leader was not reached.
 func wayToLeader(ctx context.Context, conn grpc.ClientConnInterface) string {
 	ctx, cancel := context.WithTimeout(ctx, leaderLimit)
 	defer cancel()

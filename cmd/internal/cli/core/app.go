@@ -41,12 +41,12 @@ type App struct {
 
 	Format render.Format
 	Style  render.Style
-	// Command is the one that runs, as in "holdfast list".
+	// Command is the name of the running command, as in "holdfast list".
 	Command string
 	// Started is set when a command's own code begins; an error before that
 	// is about the command line.
 	Started bool
-	// OnSecondSignal is what an impatient person gets.
+	// OnSecondSignal is called when the user interrupts a second time.
 	OnSecondSignal atomic.Pointer[func()]
 }
 
@@ -71,7 +71,7 @@ func (a *App) Fail(err error) exit.Code {
 	if !a.Started {
 		code = exit.Usage
 	}
-	// Joined errors come on lines of their own; a person gets one sentence.
+	// Joined errors have one line each, but the user should get a single line.
 	text := strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; ")
 	switch {
 	case code == exit.Interrupted:
@@ -85,12 +85,11 @@ func (a *App) Fail(err error) exit.Code {
 	return code
 }
 
-// sameSignal is how long the copies of one signal may come one after the other.
+// sameSignal is the time within which repeated signals count as one.
 const sameSignal = 300 * time.Millisecond
 
-// signals gives a context that ends with the first SIGINT or SIGTERM. The
-// second one runs onSecondSignal, or ends the program. Supervisors like timeout(1) signal the
-// process and then its group: what comes within sameSignal is the first one still.
+// signals returns a context that ends with the first SIGINT or SIGTERM. A second signal runs OnSecondSignal, or ends the program.
+// Supervisors like timeout(1) signal the process and then its group, so signals within sameSignal count as the first.
 func (a *App) signals() (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ch := make(chan os.Signal, 2)
@@ -156,7 +155,7 @@ func (a *App) DoJob(f action) func(*cobra.Command, []string) error {
 func (a *App) ForJob(ctx context.Context, job string, f func(job string) error) error {
 	err := f(job)
 	var e *exit.Error
-	if !errors.As(err, &e) || e.Reason != "JOB_NOT_FOUND" && e.Reason != "PERMISSION_DENIED" { // no rule names the beginning of an id
+	if !errors.As(err, &e) || e.Reason != "JOB_NOT_FOUND" && e.Reason != "PERMISSION_DENIED" { // access rules cannot match a prefix of an id
 		return err
 	}
 	c, _, openErr := a.Open()
@@ -264,8 +263,7 @@ func (a *App) WriteField(w io.Writer, name, format string, args ...any) {
 	fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(fmt.Sprintf(format, args...), columns, fieldIndent))
 }
 
-// recovered turns a panic of a command into one line and an exit code. Those of its
-// goroutines are seen to by who starts them, package bug.
+// recovered turns a command's panic into one line and an exit code. Package bug handles the panics of its other goroutines.
 func recovered(stderr io.Writer, value any, code *exit.Code) {
 	if value != nil {
 		bug.Tell(stderr, value)

@@ -45,8 +45,8 @@ func (a *App) AskCluster(f func(ctx context.Context, c *connect.Cluster) ([]stri
 	return words, NoFiles
 }
 
-// CompleteJobs completes the names of the jobs that fit, as the first argument;
-// next, if there is one, completes those that follow.
+// CompleteJobs completes the first argument with the names of the jobs that fits accepts. next, if set, completes the later
+// arguments.
 func (a *App) CompleteJobs(fits func(holdfastv1.JobStatus) bool, next Completion) Completion {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {

@@ -81,8 +81,7 @@ const (
 	GroupOther   = "other"
 )
 
-// flagError says of a value what it should be, where the library says how Go
-// failed to read it.
+// flagError rewrites a flag's parse error to say what the value should be, instead of how Go failed to parse it.
 func flagError(err error) error {
 	var bad *pflag.InvalidValueError
 	if !errors.As(err, &bad) {

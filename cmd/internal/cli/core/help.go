@@ -50,10 +50,10 @@ const helpTemplate = `{{.Short}}.
 {{if .Runnable}}
 {{.UsageString}}{{end}}`
 
-// Commands are listed in the order in which a person needs them.
+// List commands in the order in which users need them, not alphabetically.
 func init() { cobra.EnableCommandSorting = false }
 
-// ownFlags describes the flags of a command alone, without --help.
+// ownFlags describes a command's own flags, without --help.
 func ownFlags(cmd *cobra.Command) string {
 	if !cmd.HasParent() {
 		return ""
@@ -77,8 +77,7 @@ func HelpWidth(w io.Writer) int {
 	return usual
 }
 
-// wrapHelp wraps the paragraphs of a text. Lines that begin with a space are a table, and
-// stay.
+// wrapHelp wraps the paragraphs of a text. Lines that begin with a space form a table, and are left unchanged.
 func wrapHelp(text string, cmd *cobra.Command) string {
 	width := HelpWidth(cmd.OutOrStdout())
 	var out, paragraph []string

@@ -111,7 +111,7 @@ func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 	}
 	f, err := LoadContexts()
 	if err != nil || f.Current != "" || f.Use(before) != nil {
-		return err // the person has chosen another since, or removed it
+		return err // the user has since chosen another context, or removed it
 	}
 	if err := f.Save(); err != nil {
 		return err
@@ -124,7 +124,7 @@ func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 // also at later starts. It returns the roots that are new.
 func AllowRoots(c *nodes.Cluster, given []string) (added []string, err error) {
 	var roots []string
-	// What is wrong with the configuration is what the nodes say when they start.
+	// The nodes report any error in the configuration when they start.
 	if r := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()}); r.Err() == nil {
 		roots = r.Config.AllowedRoots()
 	}
@@ -166,7 +166,7 @@ func AllowData(c *nodes.Cluster, given ...string) error {
 	return nil
 }
 
-// rootURL takes a URL, or the path of a directory that is there.
+// rootURL converts a URL, or the path of an existing directory, to the URL of a root.
 func rootURL(flag, given string) (string, error) {
 	path, isFile := strings.CutPrefix(given, "file://")
 	if !isFile && strings.Contains(given, "://") {

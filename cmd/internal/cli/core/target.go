@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// The variables that say which cluster is meant.
+// The environment variables that select the cluster.
 const (
 	AddressVariable = "HOLDFAST_ADDRESS"
 	ContextVariable = "HOLDFAST_CONTEXT"
@@ -40,12 +40,12 @@ type Target struct {
 	Addresses []string
 	// Origin is where the addresses came from, for errors.
 	Origin string
-	// Context is the name of the context that they came from, "" if from none.
+	// Context is the name of the context that supplied the addresses, or "".
 	Context string
 	TLS     contexts.Context
-	// Local is the local cluster that they came from, nil if from none.
+	// Local is the local cluster that supplied the addresses, or nil.
 	Local *contexts.Local
-	// remedy is what to do when nobody answers there; "" for the usual advice.
+	// remedy is the advice to give if no node answers, or "" for the usual advice.
 	remedy string
 }
 
@@ -67,7 +67,7 @@ func (a *App) Target() (Target, error) {
 		return a.fromContext(name, "of the context "+name+", from "+ContextVariable)
 	}
 	if _, err := contexts.Path(); err != nil {
-		// Who has no home has no contexts.
+		// Without a home directory there are no contexts.
 		return atDefault()
 	}
 	f, err := LoadContexts()

@@ -40,8 +40,8 @@ func (f *TLSFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Token.Value, "token", "", "the `token` itself; other users of this machine can see it (default $"+grpctls.TokenVariable+")")
 }
 
-// forTarget returns the settings for calls to a target. The environment does not count for a
-// local cluster, of which it is known whether it has TLS.
+// forTarget returns the TLS settings for calls to a target. The environment is ignored for a local cluster, whose TLS setup is
+// known.
 func (f *TLSFlags) forTarget(t Target) grpctls.Settings {
 	if t.Local != nil {
 		return f.over(grpctls.Settings{}, t.TLS, " of the local cluster")
@@ -71,7 +71,7 @@ func (f *TLSFlags) over(s grpctls.Settings, c contexts.Context, where string) gr
 		if o.name != "" {
 			*o.to = tlsfiles.File{Setting: o.flag, Name: o.name}
 		} else if *f != (TLSFlags{Token: f.Token}) && o.to.Name == "" {
-			o.to.Setting = o.flag // who uses flags is told of flags
+			o.to.Setting = o.flag // errors name the flag that the user gave
 		}
 	}
 	if f.ServerName != "" {

@@ -19,7 +19,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// watchEvery is the pause between two looks where nothing tells of changes.
+// watchEvery is the refresh interval of a watch that gets no change notifications.
 const watchEvery = time.Second
 
 // WatchFlag adds --watch.
@@ -31,7 +31,7 @@ func WatchFlag(cmd *cobra.Command, on *bool) {
 type Screen struct {
 	View  any
 	Table func(io.Writer) error
-	// Last ends the watch: nothing will change any more.
+	// Last ends the watch, because nothing will change any more.
 	Last bool
 }
 
@@ -55,9 +55,9 @@ func (a *App) ShowOrWatch(ctx context.Context, watch bool, changes <-chan struct
 		for {
 			select {
 			case <-ctx.Done():
-				// A person ends a watch; that is no failure.
+				// Interrupting a watch is the normal way to end it.
 				if w.redraw {
-					fmt.Fprintln(a.Stdout) // the prompt is not to follow ^C
+					fmt.Fprintln(a.Stdout) // start the shell's prompt on a new line after ^C
 				}
 				return nil
 			case <-changes:
@@ -80,12 +80,12 @@ func (a *App) ShowOrWatch(ctx context.Context, watch bool, changes <-chan struct
 	}
 }
 
-// watcher prints looks that differ from the one before.
+// watcher prints each screen that differs from the previous one.
 type watcher struct {
 	app    *App
 	redraw bool
 	before []byte
-	// silent is the trouble that was told last.
+	// silent is the connection problem that was reported last.
 	silent string
 }
 
@@ -113,9 +113,8 @@ func (w *watcher) show(s Screen) error {
 	return err
 }
 
-// draw puts a look in the place of the one before: from the top, each line up to
-// its end, then what is left below, so that nothing flickers. What does not fit is left
-// out at the end, so that the top stays in sight.
+// draw overwrites the previous screen without flicker: it rewrites each line from the top, and then clears the rest. Lines that do
+// not fit are cut off at the bottom, so that the top stays visible.
 func (w *watcher) draw(text []byte, first bool) {
 	clear := ""
 	if first {
@@ -134,7 +133,7 @@ func (w *watcher) draw(text []byte, first bool) {
 	fmt.Fprintf(w.app.Stdout, "%s\x1b[H%s\x1b[K\n\x1b[K\n%s\x1b[J", clear, head, shown)
 }
 
-// trouble tells once that nobody answers; the watch goes on.
+// trouble reports once that no node answers. The watch continues.
 func (w *watcher) trouble(e *exit.Error) {
 	if w.silent == e.Error() {
 		return
@@ -143,13 +142,13 @@ func (w *watcher) trouble(e *exit.Error) {
 	w.app.Note("%s; trying again", e)
 }
 
-// jobChanges tells of changes of a job until ctx ends, by its Watch stream, which is
-// opened anew on another node when it breaks.
+// jobChanges signals changes of a job until ctx ends. It uses the job's Watch stream, and reopens it on another node when it
+// breaks.
 func jobChanges(ctx context.Context, c *connect.Cluster, job string) <-chan struct{} {
 	changes := make(chan struct{}, 1)
 	bug.Go(func() {
 		for ctx.Err() == nil {
-			// A stream that breaks is no news: the looks say what is wrong.
+			// Ignore a broken stream; the next refresh reports the problem.
 			_ = jobs.Watch(ctx, c, job, func(*holdfastv1.JobDescription) {
 				select {
 				case changes <- struct{}{}:

@@ -20,7 +20,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// cancelFlags say what becomes of the state, and whether a person is asked.
+// cancelFlags say what happens to the job's state, and whether to ask for confirmation.
 type cancelFlags struct{ purge, yes bool }
 
 func (f *cancelFlags) register(cmd *cobra.Command) {
@@ -28,7 +28,7 @@ func (f *cancelFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
 }
 
-// mayCancel lets a person think again, where there is one: a terminal on both sides, and nobody who reads JSON.
+// mayCancel asks for confirmation, if both input and output are a terminal and the output is not JSON.
 func (a *Commands) mayCancel(f cancelFlags, names []string) error {
 	if f.yes || a.Format == render.FormatJSON || !render.IsTerminal(a.Stderr) || !render.IsTerminal(os.Stdin) {
 		return nil

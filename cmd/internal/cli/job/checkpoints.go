@@ -173,7 +173,7 @@ func (a *Commands) writeCheckpointDetail(w io.Writer, v view.CheckpointDetail) e
 	return a.writeSubtaskSummary(w, v.SubtaskList)
 }
 
-// writeSubtaskSummary prints what a person compares the subtasks by.
+// writeSubtaskSummary prints the figures by which subtasks can be compared.
 func (a *Commands) writeSubtaskSummary(w io.Writer, list []view.SubtaskAck) error {
 	fmt.Fprintln(w)
 	t := render.Table{Header: []string{"OVER THE SUBTASKS", "MINIMUM", "AVERAGE", "MAXIMUM"}}
@@ -207,7 +207,7 @@ func (a *Commands) writeSubtaskSummary(w io.Writer, list []view.SubtaskAck) erro
 	return a.Table(w, t)
 }
 
-// millis prints a measured time; nil was not measured.
+// millis formats a measured time, or nil for one that was not measured.
 func millis(ms *float64) string {
 	switch {
 	case ms == nil:

@@ -197,7 +197,7 @@ func descriptionTables(v descriptionView) []render.Table {
 	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), functionTable(v.Functions), processTable(v), subtasks, sizes, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 }
 
-// limit is that of a state, and from 80 % on how full it is.
+// limit formats the size limit of a state, with its usage once that reaches 80 %.
 func (z stateSizeView) limit() string {
 	text := bytesize.Format(z.LimitBytes)
 	if z.LimitBytes > 0 && z.Bytes*5 > z.LimitBytes*4 {
@@ -206,8 +206,7 @@ func (z stateSizeView) limit() string {
 	return text
 }
 
-// failures parts the attempts that failed from those that were lost, newest first. One whose process was asked to stop
-// is neither.
+// failures separates the failed attempts from the lost ones, newest first. An attempt whose process was asked to stop is neither.
 func (v descriptionView) failures() (failed, lost []exceptionView) {
 	for _, e := range v.Exceptions {
 		switch {
@@ -220,9 +219,8 @@ func (v descriptionView) failures() (failed, lost []exceptionView) {
 	return failed, lost
 }
 
-// attempt numbers an attempt of a subtask from 1. The log knows it by an index, and the
-// exceptions have the indexes of those before it. Of a subtask that has more of them than
-// are kept the number is the least that it can be.
+// attempt returns the number of a subtask's attempt, from 1. The log identifies attempts by index, and the exceptions hold the
+// indexes of earlier ones. If older exceptions have been dropped, the number is a lower bound.
 func (v descriptionView) attempt(uid string, subtask uint32, index uint64) string {
 	if index == 0 {
 		return "-"
@@ -248,7 +246,7 @@ func (v descriptionView) attempt(uid string, subtask uint32, index uint64) strin
 	return fmt.Sprintf("%d+", n)
 }
 
-// writeNearLimits warns of the limits on bytes that a job is about to reach.
+// writeNearLimits warns of the size limits that a job is about to reach.
 func (a *Commands) writeNearLimits(w io.Writer, v descriptionView) {
 	for _, u := range v.Usage {
 		if u.Limit == 0 || u.Percent() < budget.WarnPercent || u.Resource == "subtasks" || v.Status == "SUSPENDED" {

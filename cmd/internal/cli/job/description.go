@@ -19,7 +19,7 @@ type stateSizeView struct {
 	Bytes      uint64 `json:"bytes"`
 	Entries    uint64 `json:"entries"`
 	LimitBytes uint64 `json:"limit_bytes"`
-	// Unknown: the backend does not count its state, and the numbers are 0.
+	// Unknown is set if the backend does not measure its state. The numbers are then 0.
 	Unknown bool `json:"unknown,omitempty"`
 }
 
@@ -39,7 +39,7 @@ type subtaskView struct {
 	States             []stateSizeView `json:"states,omitempty"`
 	KeyGroupStart      uint32          `json:"key_group_start"`
 	KeyGroupEnd        uint32          `json:"key_group_end"`
-	// Flow is that of the last seconds; absent while it is not known.
+	// Flow covers the last few seconds. It is absent while unknown.
 	Flow *subtaskFlowView `json:"flow,omitempty"`
 	// Transfer is set while the subtask restores or uploads its state.
 	Transfer *transferView `json:"transfer,omitempty"`
@@ -65,14 +65,14 @@ type operatorView struct {
 	UID         string `json:"uid"`
 	Name        string `json:"name"`
 	Parallelism uint32 `json:"parallelism"`
-	// Declared is the parallelism that the program declares, where it is another one.
+	// Declared is the parallelism that the program declares, if it differs from the actual one.
 	Declared  uint32   `json:"declared_parallelism,omitempty"`
 	Connector string   `json:"connector,omitempty"`
 	Topics    []string `json:"topics,omitempty"`
 	// TopicPattern, instead of Topics.
 	TopicPattern string            `json:"topic_pattern,omitempty"`
 	States       map[string]string `json:"states,omitempty"`
-	// OperatorStates are those without a key.
+	// OperatorStates lists the states without a key.
 	OperatorStates map[string]string `json:"operator_states,omitempty"`
 
 	countsBytes bool
@@ -92,11 +92,11 @@ type descriptionView struct {
 	StandbySlots         uint32          `json:"standby_slots"`
 	// Progress is how much of its files a bounded job has read.
 	Progress string `json:"progress,omitempty"`
-	// WaitsFor is what its programs have to bring.
+	// WaitsFor says what the job needs from its programs before it can run.
 	WaitsFor string `json:"waits_for,omitempty"`
-	// Sinks are the exactly-once ones.
+	// Sinks lists the exactly-once sinks.
 	Sinks []view.Sink `json:"sinks,omitempty"`
-	// Flow is by operator that begins a chain. SlowestOperator is the one that others wait for.
+	// Flow has an entry for each chain, named by its first operator. SlowestOperator is the chain that others wait for.
 	Flow            []flowView `json:"flow,omitempty"`
 	SlowestOperator string     `json:"slowest_operator,omitempty"`
 	// Functions are sorted by their time, slowest first.
@@ -112,12 +112,12 @@ type descriptionView struct {
 	Owner string       `json:"owner,omitempty"`
 	Usage []view.Usage `json:"usage,omitempty"`
 
-	// What only people read: whether no process works on the job, its restarts without those
-	// after a stop, and the records a second.
+	// These fields appear only in the table output: whether no process works on the job, its restarts excluding those after a stop,
+	// and its records per second.
 	waits    bool
 	restarts uint64
 	rate     string
-	// eventTime is how far it has come at the ends of the job.
+	// eventTime describes the event time at the job's last operators.
 	eventTime string
 }
 

@@ -19,7 +19,7 @@ const (
 	exceptionsKept = coordinator.MaxExceptions
 )
 
-// exceptionView is how an attempt ended.
+// exceptionView describes how an attempt ended.
 type exceptionView struct {
 	TimeMs int64 `json:"time_ms"`
 	// Class is USER, EXTERNAL or INTERNAL for a failure, LOST for a process or a
@@ -52,7 +52,7 @@ func viewExceptions(records []*holdfastv1.ExceptionRecord) (out []exceptionView)
 	return out
 }
 
-// without returns the error less one of its metadata, which is shown apart.
+// without returns the error without one metadata key, which is shown separately.
 func without(e *view.Error, key string) *view.Error {
 	c := *e
 	c.Metadata = nil

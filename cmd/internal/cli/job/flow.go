@@ -92,14 +92,15 @@ func eventTime(g jobview.Graph, now time.Time) string {
 	return text
 }
 
-// hotKeyView is a key that many records of a subtask have. A long one is cut.
+// hotKeyView is a key that many records of a subtask have. A long key is truncated.
 type hotKeyView struct {
 	Key any `json:"key"`
 	// Percent is its share of the records that came by key.
 	Percent uint32 `json:"percent"`
 }
 
-// viewHotKeys decodes keys of a type. Those of which it is not known, or that are cut, are text where they can be, else bytes.
+// viewHotKeys decodes keys of the given type. Keys that are truncated or of unknown type are shown as text if possible, and
+// otherwise as bytes.
 func viewHotKeys(keys []*holdfastv1.HotKey, keyType string) (out []hotKeyView) {
 	for _, k := range keys {
 		v, err := values.Decode(keyType, k.GetKey())
@@ -150,7 +151,7 @@ func rateText(n float64) string {
 	return fmt.Sprintf("%.0f", n)
 }
 
-// shareText returns a time in ms a second, as a share of it.
+// shareText formats milliseconds per second as a percentage.
 func shareText(ms *uint32) string {
 	if ms == nil {
 		return "-"

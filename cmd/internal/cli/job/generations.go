@@ -32,9 +32,9 @@ type generationView struct {
 	EndedMs            int64  `json:"ended_ms,omitempty"`
 	RestoredGeneration uint32 `json:"restored_generation,omitempty"`
 	RestoredCheckpoint uint64 `json:"restored_checkpoint,omitempty"`
-	// Difference is how it differs from the generation before it.
+	// Difference describes how the generation differs from the previous one.
 	Difference string `json:"difference,omitempty"`
-	// WithoutOutputMs is the time from the last record of the generation before it to its own first one.
+	// WithoutOutputMs is the time from the previous generation's last record to this generation's first.
 	WithoutOutputMs uint64      `json:"without_output_ms,omitempty"`
 	Reason          *view.Error `json:"reason,omitempty"`
 }
@@ -119,7 +119,8 @@ version has emitted since then appears again.`,
 	return cmd
 }
 
-// checkRollback refuses to let states begin empty that an earlier version had and the current one has given up.
+// checkRollback refuses a rollback that would start with empty states, because the current version has dropped states of the
+// earlier one.
 func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.RollbackRequest) error {
 	if r.GetFromTakeOver() {
 		return nil
@@ -156,14 +157,14 @@ func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.Rollba
 	return nil
 }
 
-// hasWorked reports whether a generation had the job until a person or a new version ended that.
+// hasWorked reports whether a generation ran the job until the user or a new version ended it.
 func hasWorked(g *holdfastv1.Generation) bool {
 	reason := g.GetReason().GetReason()
 	return g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED &&
 		(reason == holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED || reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED)
 }
 
-// givenUp lists the states of one specification that another one does not have.
+// givenUp lists the states that the specification was has and now lacks.
 func givenUp(was, now *holdfastv1.JobSpec) (gone []string) {
 	there := map[string]bool{}
 	for _, s := range stateNames(now) {
@@ -177,7 +178,7 @@ func givenUp(was, now *holdfastv1.JobSpec) (gone []string) {
 	return gone
 }
 
-// stateNames are written as --allow-drop takes them.
+// stateNames lists the states of a specification in the form that --allow-drop takes.
 func stateNames(spec *holdfastv1.JobSpec) (names []string) {
 	for _, o := range spec.GetOperators() {
 		for _, s := range o.GetStates() {

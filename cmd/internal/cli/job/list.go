@@ -18,11 +18,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// statusWaiting is what a person reads of a job that has no process. Its status in JSON
-// is CREATED or RESTARTING.
+// statusWaiting is the status that tables show for a job without a process. Its status in JSON is CREATED or RESTARTING.
 const statusWaiting = "WAITING"
 
-// howToRun is the command that ends WAITING.
+// howToRun is the advice for a WAITING job.
 const howToRun = "`holdfast run -- PROGRAM` starts one"
 
 type listFlags struct {
@@ -63,7 +62,7 @@ RESTARTING.`,
 	return cmd
 }
 
-// known returns the statuses that a person can ask for.
+// known returns the statuses that the user can filter by.
 func (listFlags) known() []string {
 	words := []string{statusWaiting}
 	for n := range len(holdfastv1.JobStatus_name) {
@@ -84,13 +83,13 @@ func (f *listFlags) check() error {
 	return nil
 }
 
-// listedJob is a job and the status that a person reads.
+// listedJob is a job with the status that the table shows.
 type listedJob struct {
 	view.Job
 	shown    string
 	restarts uint64
 	ended    bool
-	reason   string // of a job that waits for a person
+	reason   string // set for a job that needs the user's attention
 }
 
 func (a *Commands) lookAtJobs(ctx context.Context, c *connect.Cluster, f listFlags) (core.Screen, error) {
@@ -116,14 +115,14 @@ func (a *Commands) lookAtJobs(ctx context.Context, c *connect.Cluster, f listFla
 	return core.Screen{View: map[string]any{"jobs": views}, Table: func(w io.Writer) error { return a.writeJobs(w, list, f) }}, nil
 }
 
-// lookCloser asks for a job that may have no process, or restarts that are none.
+// lookCloser fetches the description of a job that may have no process, or whose restarts may only follow stops.
 func (j *listedJob) lookCloser(ctx context.Context, c *connect.Cluster) {
 	if j.ended || j.Status == "RUNNING" && j.Restarts == 0 {
 		return
 	}
 	d, err := jobs.Describe(ctx, c, j.JobID)
 	if err != nil {
-		return // the summary is right, too
+		return // fall back to the summary
 	}
 	j.restarts = jobs.Restarts(d)
 	if jobs.Waits(d) {
@@ -134,8 +133,7 @@ func (j *listedJob) lookCloser(ctx context.Context, c *connect.Cluster) {
 	}
 }
 
-// writeJobs lists those that go on before those that have ended, of which the newest is
-// the first.
+// writeJobs lists the live jobs first, and then the ended ones, newest first.
 func (a *Commands) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
 	t := render.Table{
 		Header: []string{"NAME", "STATUS", "SUBTASKS", "CHECKPOINT", "RESTARTS", "CREATED", "JOB ID", "RECORDS/S", "LAG", "DROPPED"},

@@ -8,8 +8,7 @@ import (
 // rateWindow is how far back a rate looks: several checkpoints of most jobs.
 const rateWindow = 10 * time.Second
 
-// rateMeter finds out how many records a job reads in a second, from the positions of its
-// checkpoints.
+// rateMeter estimates how many records a job reads per second, from the positions of its checkpoints.
 type rateMeter struct {
 	samples []rateSample
 	now     func() time.Time
@@ -21,7 +20,7 @@ type rateSample struct {
 	offsets    int64
 }
 
-// look takes a look into account and tells the rate; "" where it is not known.
+// look adds a description as a sample, and returns the rate, or "" if it is unknown.
 func (m *rateMeter) look(v descriptionView) string {
 	now := time.Now
 	if m.now != nil {

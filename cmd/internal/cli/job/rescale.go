@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// rescalePoll is the pause between two looks at a job that is rescaled.
+	// rescalePoll is the polling interval while a job is being rescaled.
 	rescalePoll = 100 * time.Millisecond
-	// rescaleWait is above the time after which a job does not wait for its cut any more, and joinWait is how long its processes may
-	// take to join it again.
+	// rescaleWait exceeds the time for which a job waits for its final checkpoint. joinWait is how long its processes may take to
+	// rejoin.
 	rescaleWait, joinWait = time.Minute, 10 * time.Second
 )
 
@@ -58,12 +58,12 @@ declares.`,
 	return cmd
 }
 
-// rescaleView is what became of a rescale.
+// rescaleView is the result of a rescale.
 type rescaleView struct {
 	Job     string                  `json:"job"`
 	JobID   string                  `json:"job_id"`
 	Changes []parallelismChangeView `json:"changes"`
-	// Running: every subtask works at the new parallelism.
+	// Running is set once every subtask runs at the new parallelism.
 	Running bool `json:"running"`
 	reset   bool
 }

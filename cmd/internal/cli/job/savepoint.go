@@ -58,8 +58,8 @@ on the state backend. --dispose PATH deletes its files.`,
 	return cmd
 }
 
-// savepointDirectory returns where a savepoint goes: the one that is given, that of the job
-// (""), or on a local cluster its own.
+// savepointDirectory returns the directory for a savepoint: the given one, "" for the job's default, or a local cluster's own
+// directory.
 func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, job, given string) (string, error) {
 	l := t.LocalCluster()
 	if given != "" || l == nil {
@@ -92,7 +92,7 @@ type savepointView struct {
 	DurationMs   int64  `json:"duration_ms"`
 	// CheckpointAgeMs is set where the savepoint has the state of an older checkpoint.
 	CheckpointAgeMs int64 `json:"checkpoint_age_ms,omitempty"`
-	// Status is the job's, of stop and cancel.
+	// Status is the job's status after stop or cancel.
 	Status string `json:"status,omitempty"`
 	// UnpublishedUnits of output of the job's exactly-once sinks wait to be published.
 	UnpublishedUnits int `json:"unpublished_units,omitempty"`
@@ -116,8 +116,8 @@ func (a *Commands) takeSavepoint(ctx context.Context, job, dir string) error {
 	})
 }
 
-// noteUnpublished tells of output that waits: a savepoint has it too, and of a job that
-// has ended the nodes go on publishing it.
+// noteUnpublished reports unpublished output. The savepoint contains that output too, and the nodes keep publishing it after the
+// job has ended.
 func (a *Commands) noteUnpublished(ctx context.Context, v *savepointView) {
 	why := ""
 	err := a.WithCluster("asking for the job", func(c *connect.Cluster) error {
@@ -143,7 +143,7 @@ func viewSavepoint(job string, c *holdfastv1.Checkpoint, ageMs int64) savepointV
 	}
 }
 
-// noteAge tells what state it is where no process of the job could make a new checkpoint.
+// noteAge reports the age of the saved state if the job had no process to take a new checkpoint.
 func (a *Commands) noteAge(v *savepointView, c *holdfastv1.Checkpoint) {
 	switch {
 	case c.GetSubtasks() == 0:
@@ -156,7 +156,7 @@ func (a *Commands) noteAge(v *savepointView, c *holdfastv1.Checkpoint) {
 // beginSavepoint is jobs.Begin with the directory of the savepoint.
 type beginSavepoint func(ctx context.Context, s holdfastv1.JobServiceClient, requestID, dir string) (jobs.Begun, error)
 
-// operate waits for a savepoint and tells how far it is.
+// operate waits for a savepoint, and shows its progress.
 func (a *Commands) operate(ctx context.Context, job, dir, what string, begin beginSavepoint) (done *holdfastv1.Checkpoint, err error) {
 	c, t, err := a.Open()
 	if err != nil {
@@ -289,7 +289,7 @@ completed checkpoints is still published.`,
 
 func isDirectory(arg string) bool { return strings.HasPrefix(arg, "/") || strings.Contains(arg, "://") }
 
-// cancelJobs cancels several jobs once all of them are known to be there.
+// cancelJobs cancels several jobs, after checking that all of them exist.
 func (a *Commands) cancelJobs(ctx context.Context, names []string, f cancelFlags) error {
 	if len(names) > 1 {
 		for _, name := range names {

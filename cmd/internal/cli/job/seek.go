@@ -53,13 +53,13 @@ moved at once.`,
 	return cmd
 }
 
-// seekView is what became of a seek.
+// seekView is the result of a seek.
 type seekView struct {
 	Job    string          `json:"job"`
 	Source string          `json:"source"`
 	DryRun bool            `json:"dry_run"`
 	Splits []seekSplitView `json:"splits"`
-	// Skipped and Again count offsets, of which not each has a record.
+	// Skipped and Again count offsets, not all of which have a record.
 	Skipped int64 `json:"skipped"`
 	Again   int64 `json:"again"`
 	// hasState is set if the job has state, in which records that are read again may count twice.
@@ -69,7 +69,7 @@ type seekView struct {
 type seekSplitView struct {
 	Topic     string `json:"topic"`
 	Partition uint32 `json:"partition"`
-	// From is -1 of a partition that was not read yet.
+	// From is -1 for a partition that has not been read yet.
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
 }
@@ -189,7 +189,7 @@ func seekTarget(to string, topics []string, zone *time.Location) (*holdfastv1.Se
 	return &holdfastv1.SeekTarget{To: &holdfastv1.SeekTarget_Offsets{Offsets: offsets}}, nil
 }
 
-// seekOffset reads TOPIC:PARTITION=OFFSET, without the topic where there is one alone.
+// seekOffset parses TOPIC:PARTITION=OFFSET. The topic may be omitted if there is only one.
 func seekOffset(text string, topics []string) (*holdfastv1.Position, bool) {
 	split, offset, ok := strings.Cut(text, "=")
 	topic, partition, named := strings.Cut(split, ":")

@@ -62,7 +62,7 @@ func (a *Commands) writeDropped(w io.Writer, v descriptionView) {
 	if len(v.Totals) > 0 {
 		return
 	}
-	for _, f := range v.Flow { // of a program whose library keeps no totals
+	for _, f := range v.Flow { // for a program whose client library keeps no totals
 		if f.LateRecords > 0 {
 			a.WriteField(w, "late", "%s: %s came too late since its attempts began", f.OperatorUID, view.Plural(f.LateRecords, "record", "records"))
 		}

@@ -102,7 +102,7 @@ func readProperties(path string) (map[string]string, error) {
 	return properties, nil
 }
 
-// tally counts letters by their status, and those that stay by the reason.
+// tally counts letters by status, and the letters that stay by reason.
 type tally struct {
 	statuses map[deadletters.Status]int
 	reasons  map[string]int

@@ -24,7 +24,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// followEvery is the pause between two looks at files that grow.
+// followEvery is the polling interval for growing log files.
 const followEvery = 200 * time.Millisecond
 
 type logsFlags struct {
@@ -98,8 +98,8 @@ func (a *Commands) logs(ctx context.Context, job string, f logsFlags) error {
 	})
 }
 
-// runsOf tells the runs of a job from others. Where no node answers a run is known by the
-// name or the id that it has noted.
+// runsOf returns a function that recognizes the runs of a job. If no node answers, it matches the name or the id that each run has
+// recorded.
 func (a *Commands) runsOf(ctx context.Context, job string) (func(supervise.Run) bool, error) {
 	var d *holdfastv1.JobDescription
 	err := a.WithCluster("asking for the job", func(c *connect.Cluster) (err error) {
@@ -129,7 +129,7 @@ func (a *Commands) runsOf(ctx context.Context, job string) (func(supervise.Run) 
 	}, nil
 }
 
-// processesOf returns all processes of some runs, or the newest in each place of the newest run.
+// processesOf returns all processes of the given runs, or only the newest process in each position of the newest run.
 func processesOf(runs []supervise.Run, all bool) (out []processView) {
 	if !all {
 		runs = runs[max(0, len(runs)-1):]
@@ -145,11 +145,11 @@ func processesOf(runs []supervise.Run, all bool) (out []processView) {
 	return out
 }
 
-// logPrinter prints files, and later what they have gained.
+// logPrinter prints log files, and later their new lines.
 type logPrinter struct {
 	out  io.Writer
 	tail int
-	// read is how far each file was read, last the file that was printed last.
+	// read is how far each file has been read. last is the file that was printed last.
 	read map[string]int64
 	last string
 }
@@ -165,8 +165,8 @@ func (p *logPrinter) print(list []processView) error {
 	return nil
 }
 
-// follow prints what is written until ctx ends. The files of a process that another one
-// has followed are still read: its last words may be the reason.
+// follow prints new lines until ctx ends. It keeps reading the files of replaced processes, whose last lines may explain why they
+// ended.
 func (p *logPrinter) follow(ctx context.Context, list []processView, find func() ([]processView, error)) error {
 	p.tail = -1
 	for jobs.Pause(ctx, followEvery) == nil {
@@ -190,7 +190,7 @@ func (p *logPrinter) follow(ctx context.Context, list []processView, find func()
 func (p *logPrinter) file(name string) error {
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the person has removed it
+		return nil // the user has removed it
 	}
 	if err != nil {
 		return err

@@ -41,7 +41,7 @@ func (f *releaseFlags) check(savepoint string) error {
 	return nil
 }
 
-// environment returns what the program is told. What is not given is left to its own environment.
+// environment returns the variables for the program. Flags that are not given leave the program's own environment in effect.
 func (f *releaseFlags) environment() []string {
 	var env []string
 	if f.fresh {
@@ -56,8 +56,7 @@ func (f *releaseFlags) environment() []string {
 	return env
 }
 
-// readyFiles returns the directory in which each process says that it is ready, if somebody asks
-// this one: "" if nobody does.
+// readyFiles returns the directory in which each process reports its readiness, or "" if no readiness probe is configured.
 func readyFiles() (dir string, err error) {
 	if os.Getenv(readiness.FileVariable) == "" && os.Getenv(readiness.AddressVariable) == "" {
 		return "", nil
@@ -65,7 +64,7 @@ func readyFiles() (dir string, err error) {
 	return os.MkdirTemp("", "holdfast-ready-")
 }
 
-// openProbe answers for all processes.
+// openProbe serves one readiness probe for all processes.
 func openProbe(s *supervise.Supervisor, dir string) (closeProbe func(), err error) {
 	if dir == "" {
 		return func() {}, nil

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
 )
 
-// restoreFlags say what a job begins from. The program is told by the variables of
-// execution.state-recovery.*.
+// restoreFlags say which snapshot a job starts from. They reach the program as the variables of execution.state-recovery.*.
 type restoreFlags struct {
 	path, claimMode       string
 	allow, fork, takeOver bool
@@ -41,8 +40,8 @@ func (f *restoreFlags) check() error {
 	return nil
 }
 
-// environment returns what the program is told; nothing without --from-savepoint, so that
-// what its own environment says counts then.
+// environment returns the variables for the program. Without --from-savepoint it returns none, so that the program's own
+// environment applies.
 func (f *restoreFlags) environment() []string {
 	const family = "HOLDFAST_EXECUTION_STATE_RECOVERY_"
 	switch {

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
 )
 
-// The supervisor's times; they are in the help of run.
+// The supervisor's durations. The help of run mentions them.
 const (
 	runMinDelay = 200 * time.Millisecond
 	runMaxDelay = 5 * time.Second
@@ -80,7 +80,7 @@ twice at the same place, or the private node has died for the fourth time.`,
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab --take-over -- ./my-program   # its cluster is lost",
 	}
 	flags := cmd.Flags()
-	// What follows PROGRAM is the program's, also without "--".
+	// Arguments after PROGRAM belong to the program, even without "--".
 	flags.SetInterspersed(false)
 	f.parallelism = 1
 	flags.VarP((*parallelismValue)(&f.parallelism), "parallelism", "p", "`number` of working processes, passed to the program as HOLDFAST_PARALLELISM. With auto, one process starts, and the parallelism follows the job's processes")
@@ -211,8 +211,7 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 	return r.run(ctx)
 }
 
-// openJournal is for `holdfast logs`, without which a run is as good: nil where there is
-// no place for it.
+// openJournal opens the journal that `holdfast logs` reads. It returns nil if there is no place for one; the run works without it.
 func openJournal(submission, program, job string) *supervise.Journal {
 	dir, err := runsDir()
 	if err != nil {

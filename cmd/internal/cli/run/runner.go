@@ -22,19 +22,18 @@ import (
 )
 
 const (
-	// jobPoll is the pause between two looks at the job.
+	// jobPoll is the polling interval for the job's status.
 	jobPoll = 500 * time.Millisecond
-	// leaveLimit is how long processes may take to end by themselves once the
-	// job has ended, which its hosts tell them.
+	// leaveLimit is how long processes may take to exit by themselves after their hosts have told them that the job has ended.
 	leaveLimit = 5 * time.Second
-	// overLimit bounds the look at the job before a restart, lookLimit the one before the
-	// end of a process is printed.
+	// overLimit is the timeout for checking the job before a restart. lookLimit is the timeout for checking it before a process's
+	// exit is printed.
 	overLimit = 2 * time.Second
 	lookLimit = 500 * time.Millisecond
 	// hopeless is how many failures in a row end a run that has no job.
 	hopeless = 5
-	// refusedCode is the exit code of a program that can never run as it is, EX_CONFIG of
-	// sysexits.h: the cluster or its own client refuses the job.
+	// refusedCode is the exit code of a program that can never run as it is, because the cluster or its own client refuses the job.
+	// It is EX_CONFIG of sysexits.h.
 	refusedCode = 78
 )
 
@@ -45,7 +44,7 @@ type runner struct {
 	supervisor *supervise.Supervisor
 	// events receives the lines of text about processes and the job.
 	events io.Writer
-	// jobName is --job, or "": then the job is the one that appears.
+	// jobName is the value of --job. If it is "", the run takes the job that appears.
 	jobName string
 	// submission is the id that the processes of this run submit their job with.
 	submission string
@@ -60,21 +59,20 @@ type runner struct {
 	last  *holdfastv1.JobDescription
 	// ended is set when the job was seen to have ended.
 	ended bool
-	// gaveUp is set when the program failed as soon as it started, refused when it
-	// said that its job is refused for good.
+	// gaveUp is set if the program failed immediately after starting. refused is set if the program reported that its job is
+	// permanently refused.
 	gaveUp, refused bool
-	// failure is that of user code which has ended a local run.
+	// failure is the failure of user code that has ended a local run.
 	failure *holdfastv1.Error
 	// stopAll ends the processes once one was refused, or user code has failed for good.
 	stopAll context.CancelFunc
-	// warned is the status that the person was told last.
+	// warned is the status that the user was last warned of.
 	warned holdfastv1.JobStatus
 	// journal may be nil.
 	journal *supervise.Journal
 }
 
-// lookBefore notes the jobs that are there. It also finds out at once that no
-// node answers.
+// lookBefore records the jobs that already exist. It also detects early that no node answers.
 func (r *runner) lookBefore(ctx context.Context) error {
 	progress := render.StartProgress(r.app.Stderr, "looking for the cluster")
 	defer progress.Stop()
@@ -115,8 +113,7 @@ func (r *runner) run(ctx context.Context) error {
 		return r.outcome(ctx, err)
 	case <-watched:
 	}
-	// The job has ended, or a signal came. In the first case the processes
-	// know it too and are given the time to say goodbye.
+	// The job has ended, or a signal arrived. If the job has ended, the processes know that too, and get time to exit cleanly.
 	if ctx.Err() == nil {
 		select {
 		case err := <-done:
@@ -150,8 +147,7 @@ func (r *runner) knowsJob(ctx context.Context) bool {
 	return err == nil && r.choose(list) != ""
 }
 
-// look asks for the job once and reports whether it has ended. While nobody
-// answers it has not.
+// look asks for the job once, and reports whether it has ended. It returns false if no node answers.
 func (r *runner) look(ctx context.Context) bool {
 	r.mu.Lock()
 	id := r.jobID
@@ -189,29 +185,27 @@ func (r *runner) look(ctx context.Context) bool {
 	return r.ended
 }
 
-// stillWriting reports whether a finished job has output for which its program must keep running, which is all but Kafka's.
+// stillWriting reports whether a finished job has unpublished output for which its program must keep running. That applies to all
+// sinks except Kafka's.
 func stillWriting(job *holdfastv1.JobDescription) bool {
 	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
 		slices.ContainsFunc(view.SinksOf(job.GetSinks()), func(s view.Sink) bool { return s.Units > 0 && s.Gathered() })
 }
 
-// superseded reports whether the record is that of a generation that another one replaced: the
-// job itself goes on.
+// superseded reports whether the description is of a replaced generation, while the job itself continues.
 func superseded(job *holdfastv1.JobDescription) bool {
 	return jobs.Ended(job.GetSummary().GetStatus()) && job.GetReason().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
 
-// jobHasEnded looks at the job before the end of a process is judged.
+// jobHasEnded checks the job's status before the exit of a process is interpreted.
 func (r *runner) jobHasEnded() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
 	defer cancel()
 	return r.look(ctx)
 }
 
-// over tells the supervisor whether a process is still needed. One that was
-// asked to stop ends well while the job goes on: then it is. Without a job it
-// is not: nothing is there that a restart could save, and only a failure may
-// be worth a few more tries.
+// over tells the supervisor whether a process that has exited is still needed. It is needed while the job continues, even if it
+// exited cleanly after being asked to stop. Without a job, a restart could save nothing, so only a failure is retried a few times.
 func (r *runner) over(ctx context.Context, end procs.Exit, ends int) bool {
 	r.mu.Lock()
 	known := r.ended
@@ -250,9 +244,8 @@ func (r *runner) find(ctx context.Context) string {
 	return r.chooseEnded(list)
 }
 
-// choose takes the job of --job's name that had not ended before the run, or
-// without a name the only job that this run has submitted. Of several it takes
-// none: the processes' exit codes decide then.
+// choose returns the job that --job names, unless it had ended before the run. Without a name it returns the only job that this run
+// has submitted. If there are several, it returns none, and the exit codes of the processes decide.
 func (r *runner) choose(list []*holdfastv1.JobSummary) string {
 	var fit []string
 	for _, j := range list {
@@ -269,8 +262,8 @@ func (r *runner) choose(list []*holdfastv1.JobSummary) string {
 	return ""
 }
 
-// chooseEnded takes the only job that went on before the run and has ended
-// since: a run without --job that joined a job knows it only at its end.
+// chooseEnded returns the only job that was live before the run and has ended since. A run without --job that joined a job can
+// identify it only when it ends.
 func (r *runner) chooseEnded(list []*holdfastv1.JobSummary) string {
 	var fit []string
 	for _, j := range list {
@@ -284,7 +277,7 @@ func (r *runner) chooseEnded(list []*holdfastv1.JobSummary) string {
 	return ""
 }
 
-// warn tells a person of a status in which nothing moves.
+// warn tells the user about a status in which the job makes no progress.
 func (r *runner) warn(job *holdfastv1.JobDescription) {
 	status := job.GetSummary().GetStatus()
 	if status == r.warned {
@@ -293,7 +286,7 @@ func (r *runner) warn(job *holdfastv1.JobDescription) {
 	r.warned = status
 	if status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		note := fmt.Sprintf("the job %s is SUSPENDED: %s", job.GetSummary().GetName(), view.ErrorOf(job.GetReason()))
-		// Another program alone gets over a state that is too large.
+		// Resuming does not help a state that is too large; only a changed program does.
 		if e := job.GetReason(); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE && !strings.Contains(e.GetMessage(), "holdfast resume`") {
 			note += fmt.Sprintf("; `holdfast resume %s` continues it once that is fixed", job.GetSummary().GetName())
 		}
@@ -301,8 +294,7 @@ func (r *runner) warn(job *holdfastv1.JobDescription) {
 	}
 }
 
-// outcome turns the end of the run into an exit code, by the job where it is
-// known, else by the processes.
+// outcome returns the result of the run, based on the job if it is known, and otherwise on the processes.
 func (r *runner) outcome(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		look, cancel := context.WithTimeout(ctx, leaveLimit)
@@ -332,7 +324,7 @@ func (r *runner) outcome(ctx context.Context, err error) error {
 	return r.jobOutcome(ctx, r.last)
 }
 
-// whatStays says what becomes of a job whose run was interrupted.
+// whatStays describes what happens to a job whose run was interrupted.
 func whatStays(job *holdfastv1.JobSummary) string {
 	if job.GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		return fmt.Sprintf("the job %s stays SUSPENDED, with its state", job.GetName())
@@ -385,7 +377,7 @@ func (r *runner) line(v runLine, format string, args ...any) {
 	fmt.Fprintf(r.events, "%s  %s\n", r.app.Style.Dim(now.Format("15:04:05.000")), fmt.Sprintf(format, args...))
 }
 
-// event prints what the supervisor tells.
+// event prints an event of the supervisor.
 func (r *runner) event(e supervise.Event) {
 	p, s := e.Process, r.app.Style
 	v := runLine{Event: string(e.Kind), Process: &p.Slot, Pid: p.Pid, ProcessID: p.ProcessID, Out: p.Out, Log: p.Log}
@@ -404,11 +396,11 @@ func (r *runner) event(e supervise.Event) {
 			return
 		}
 		if e.Exit.Signal == 0 {
-			// What it said last is why it ended; a signal leaves no time for words.
+			// The last line of the log explains why the process ended, unless a signal killed it.
 			v.LastWords = procs.LastLine(p.Log)
 		}
 		if r.jobHasEnded() {
-			// What the process says of it sounds like a failure.
+			// Leave out the process's last line, which would sound like a failure.
 			r.line(v, "process %d (pid %d) ended with its job: %s; log %s", p.Slot+1, p.Pid, e.Exit, p.Log)
 			return
 		}

@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The ways past output that nobody takes where it is to go.
+// This file has the commands that unblock output which its target does not accept.
 
 type redirectFlags struct {
 	topics, properties        []string
@@ -74,7 +74,7 @@ func (f *redirectFlags) check() error {
 	return nil
 }
 
-// request returns what is to change of a sink.
+// request builds the request that redirects a sink.
 func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, error) {
 	r := &holdfastv1.RedirectSinkRequest{Topics: map[string]string{}, Properties: map[string]string{}, AcceptRepeated: f.yes}
 	for _, topic := range f.topics {
@@ -158,7 +158,7 @@ func (f *discardFlags) check() error {
 	return nil
 }
 
-// request returns what is given up of a sink.
+// request builds the request that discards output of a sink.
 func (f *discardFlags) request(s *view.Sink) (*holdfastv1.DiscardOutputRequest, error) {
 	r := &holdfastv1.DiscardOutputRequest{Checkpoint: f.checkpoint}
 	for _, n := range f.records {
@@ -193,7 +193,7 @@ func (f *discardFlags) done(s *view.Sink) string {
 	return fmt.Sprintf("%s: the output up to checkpoint %d is given up", s.ID, f.checkpoint)
 }
 
-// decideSinks does the same to each sink that a person names, and tells what was done.
+// decideSinks applies the same decision to each named sink, and prints the results.
 func (a *Commands) decideSinks(ctx context.Context, job string, names []string, check func() error,
 	call func(context.Context, holdfastv1.JobServiceClient, *view.Sink, string) error, done func(*view.Sink) string) error {
 	if err := check(); err != nil {
@@ -229,8 +229,8 @@ func (a *Commands) decideSinks(ctx context.Context, job string, names []string, 
 	})
 }
 
-// firstInLine finds the sinks that a person names by an id, or by the operator with or without the subtask. Where a name fits
-// sinks of several jobs it means those that the others wait for.
+// firstInLine finds the sinks that the user names by id, by operator, or by operator and subtask. If a name matches sinks of
+// several jobs, it selects those that the others wait for.
 func firstInLine(list []view.Sink, job string, names []string) (chosen []view.Sink, err error) {
 	for _, name := range names {
 		first, found := "", false

@@ -57,7 +57,7 @@ written is listed.`,
 		return a.WatchJob(ctx, watch, "asking for the sinks", args[0], func(ctx context.Context, c *connect.Cluster) (core.Screen, error) {
 			d, err := jobs.Describe(ctx, c, args[0])
 			list := view.SinksOf(d.GetSinks())
-			// Of a job that has ended output may still be published.
+			// A job that has ended may still be publishing output.
 			return core.Screen{View: view.SinkList{Sinks: list}, Table: func(w io.Writer) error {
 				return a.writeSinks(w, list, "the job has no exactly-once sinks, or has ended and all is published")
 			},
@@ -122,10 +122,10 @@ cases. SINK is an id or OPERATOR/SUBTASK; --all means every sink that needs a de
 	return cmd
 }
 
-// resolvedView is a sink that a person has decided about.
+// resolvedView is a sink that the user has decided about.
 type resolvedView struct {
 	ID string `json:"id"`
-	// Decision is PUBLISHED or NOT_PUBLISHED, said of so many units.
+	// Decision is PUBLISHED or NOT_PUBLISHED. The next field counts the units that it applies to.
 	Decision string `json:"decision"`
 	Units    uint32 `json:"units"`
 	Records  uint64 `json:"records"`
@@ -175,7 +175,7 @@ func (a *Commands) resolveSinks(ctx context.Context, f resolveFlags, job string,
 	})
 }
 
-// chooseSinks finds the sinks that a person names, all that ask if he names none.
+// chooseSinks finds the named sinks or, without names, all sinks that need a decision.
 func chooseSinks(list []view.Sink, job string, names []string) (chosen []view.Sink, err error) {
 	if len(names) == 0 {
 		for _, s := range list {
@@ -206,7 +206,7 @@ func chooseSinks(list []view.Sink, job string, names []string) (chosen []view.Si
 	return chosen, nil
 }
 
-// completeSinks completes the sinks of a job that ask.
+// completeSinks completes the sinks of a job that need a decision.
 func (a *Commands) completeSinks(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 	return a.AskCluster(func(ctx context.Context, c *connect.Cluster) (out []string, err error) {
 		d, err := jobs.Describe(ctx, c, args[0])
@@ -219,7 +219,7 @@ func (a *Commands) completeSinks(_ *cobra.Command, args []string, word string) (
 	})
 }
 
-// writeSinks writes the long table, or the sentence if there is nothing in it.
+// writeSinks writes the detailed table of sinks, or the sentence none if there are no sinks.
 func (a *Commands) writeSinks(w io.Writer, list []view.Sink, none string) error {
 	if len(list) == 0 {
 		_, err := fmt.Fprintln(w, none)

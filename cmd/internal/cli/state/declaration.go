@@ -65,7 +65,7 @@ func modeName(d *holdfastv1.OperatorStateDescriptor) string {
 	return strings.ToLower(strings.TrimPrefix(d.GetMode().String(), "OPERATOR_STATE_MODE_"))
 }
 
-// declarationText returns the declaration of a state for a person.
+// declarationText describes the declaration of a state.
 func declarationText(d values.Decoder) string {
 	if d.OperatorState == nil {
 		return descriptorText(d.Value)

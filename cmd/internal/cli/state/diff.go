@@ -56,7 +56,7 @@ type differ struct {
 	flags    stateFlags
 	paths    [2]string
 	sum      snapshots.Counts
-	// states are differences of whole states.
+	// states counts the states that differ as a whole.
 	states    int
 	undecoded problems
 }
@@ -69,7 +69,7 @@ type diffView struct {
 	Change string `json:"change"`
 	UID    string `json:"uid,omitempty"`
 	State  string `json:"state,omitempty"`
-	// Subtask and Place are those of an operator state.
+	// Subtask and Place are set for an operator state.
 	Subtask *uint32        `json:"subtask,omitempty"`
 	Place   *uint64        `json:"place,omitempty"`
 	Key     any            `json:"key,omitempty"`
@@ -104,7 +104,7 @@ func (d *differ) run(ctx context.Context) error {
 	return d.end()
 }
 
-// choose lists the states that --uid and --state leave, of both sides.
+// choose lists the states of both sides that match --uid and --state.
 func (d *differ) choose(sides [2]map[stateRef]values.Decoder) ([]stateRef, error) {
 	var out []stateRef
 	for _, side := range sides {
@@ -203,7 +203,7 @@ func (d *differ) print(v diffView, text string) error {
 	return err
 }
 
-// end prints the sum, and makes a difference exit code 1.
+// end prints the summary, and returns exit code 1 if anything differs.
 func (d *differ) end() error {
 	counts := map[string]any{"added": d.sum.Added, "removed": d.sum.Removed, "changed": d.sum.Changed, "states": d.states}
 	text := fmt.Sprintf("%d keys added, %d removed, %d changed; %d states differ as a whole", d.sum.Added, d.sum.Removed, d.sum.Changed, d.states)
@@ -219,7 +219,7 @@ func (d *differ) end() error {
 	return nil
 }
 
-// descriptorText returns a descriptor for a person.
+// descriptorText describes a state descriptor.
 func descriptorText(s *holdfastv1.StateDescriptor) string {
 	kind := kindName(s.GetKind())
 	text := kind + " " + s.GetType()

@@ -52,7 +52,7 @@ func valueText(e values.Entry) string {
 	return values.Text(e.Value)
 }
 
-// problems collects why keys and values are shown as bytes. It keeps the first reason of each.
+// problems collects the reasons why keys and values are shown as bytes. It keeps the first reason for each.
 type problems struct{ key, value string }
 
 func (p *problems) add(e values.Entry) {

@@ -192,13 +192,12 @@ func (s *scanner) print(e values.Entry) error {
 	return err
 }
 
-// stateView is one state of a job, checkpoint or savepoint. What only its backend could count is
-// absent.
+// stateView is one state of a job, checkpoint or savepoint. Figures that only its backend could count are absent.
 type stateView struct {
 	UID  string `json:"uid"`
 	Name string `json:"name"`
 	Kind string `json:"kind"`
-	// Mode is that of an operator state.
+	// Mode is set for an operator state.
 	Mode    string  `json:"mode,omitempty"`
 	Type    string  `json:"type"`
 	MapKey  string  `json:"map_key_type,omitempty"`
@@ -260,7 +259,7 @@ func snapshotStates(ctx context.Context, c *connect.Cluster, path string) ([]sta
 	return list, err
 }
 
-// jobStates adds up what the subtasks have.
+// jobStates sums the sizes of each state over the job's subtasks.
 func jobStates(ctx context.Context, c *connect.Cluster, job string) ([]stateView, error) {
 	list := []stateView{}
 	d, err := jobs.Describe(ctx, c, job)

@@ -27,7 +27,7 @@ type stateFlags struct {
 	core.DirectoryFlags // here a checkpoint may also be given by its id
 }
 
-// registerState registers those that name a state.
+// registerState registers the flags that select a state.
 func (f *stateFlags) registerState(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.uid, "uid", "", "uid of the operator; needed if the job has several states")
 	cmd.Flags().StringVar(&f.state, "state", "", "name of the state; needed if the job has several states")
@@ -42,7 +42,7 @@ func (f *stateFlags) register(cmd *cobra.Command) {
 	core.CompleteFlag(cmd, "savepoint", core.FixedWords())
 }
 
-// complete lets the flags be completed from the job on the line.
+// complete registers flag completions for the job that the command line names.
 func (f *stateFlags) complete(a *Commands, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = a.CompleteJobs(core.NotEnded, nil)
 	core.CompleteFlag(cmd, "uid", a.completeStates(stateUID))
@@ -60,7 +60,7 @@ func (f *stateFlags) check() error {
 	return nil
 }
 
-// checkpointID is that of --checkpoint, 0 where it is a directory.
+// checkpointID returns the id given with --checkpoint, or 0 if it names a directory.
 func (f *stateFlags) checkpointID() (uint64, error) {
 	if f.Checkpoint == "" || f.Path() != "" {
 		return 0, nil
@@ -86,7 +86,7 @@ func onlyState(where string, states []values.Decoder, uid, state string) (string
 		}
 	}
 	if len(fit) == 0 {
-		fit = timers // of several states they are the one that is meant only if they are named
+		fit = timers // if there are other states, timers are selected only by name
 	}
 	switch {
 	case len(fit) == 1:
@@ -273,7 +273,7 @@ func (a *Commands) printScan(d *values.Decoder, keysOnly bool, answer *holdfastv
 	return err
 }
 
-// completeStates completes --uid or --state of the job on the line.
+// completeStates completes --uid or --state for the job that the command line names.
 func (a *Commands) completeStates(pick func(o *holdfastv1.Operator, d *holdfastv1.StateDescriptor) (word, about string)) core.Completion {
 	return func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {

@@ -98,7 +98,7 @@ type CheckpointList struct {
 	Counts      Counts       `json:"counts"`
 	Summary     *Summary     `json:"summary,omitempty"`
 
-	// Disabled says why there are none, to people.
+	// Disabled lets the table output explain why there are no checkpoints.
 	Disabled bool `json:"-"`
 }
 
@@ -143,7 +143,7 @@ type CheckpointDetail struct {
 	Checkpoint
 	SubtaskList []SubtaskAck `json:"subtask_list"`
 	Slowest
-	// Missing are those that have not acked.
+	// Missing lists the subtasks that have not acked.
 	Missing []subtaskName `json:"missing,omitempty"`
 }
 

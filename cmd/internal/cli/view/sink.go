@@ -23,7 +23,7 @@ type Sink struct {
 	NodeID      string `json:"node_id,omitempty"`
 	NodeName    string `json:"node_name,omitempty"`
 	Problem     *Error `json:"problem,omitempty"`
-	// Border is set of a sink of the job that this one was restored from.
+	// Border is set for a sink taken over from the job that this one was restored from.
 	Border uint64 `json:"border,omitempty"`
 	// Newest is the last checkpoint of Units.
 	Newest uint64 `json:"newest,omitempty"`

@@ -33,9 +33,8 @@ func New(env backend.Env) (backend.Backend, error) {
 	return &Backend{dir: env.Dir}, nil
 }
 
-// mapBytes is the address space that a file is mapped into, and so the largest
-// state. It is reserved at once: bbolt would make a writer that needs more of it
-// wait for readers, and a snapshot is one.
+// mapBytes is the address space that a file is mapped into, and so the size of the largest state. It is reserved up front, because
+// growing it would make a writer wait for readers, including snapshots.
 const mapBytes = 16 << 30
 
 // Open implements backend.Backend.
@@ -46,7 +45,7 @@ func (b *Backend) Open(_ context.Context, spec backend.Spec) (backend.State, err
 	}
 	path := filepath.Join(b.dir, fmt.Sprintf("%s-%d.db", spec.Name, b.files.Add(1)))
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
-		NoSync: true, NoFreelistSync: true, // a checkpoint is what survives
+		NoSync: true, NoFreelistSync: true, // durability comes from checkpoints
 		FreelistType: bbolt.FreelistMapType, InitialMmapSize: mapBytes,
 	})
 	if err != nil {

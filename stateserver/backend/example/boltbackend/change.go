@@ -62,8 +62,7 @@ func (c *change) set(t *total, key, old, value []byte, kept bool) error {
 	return c.bucket.Put(bytes.Clone(key), value)
 }
 
-// limits refuses the change if a state is too large after it. What is over does not
-// count.
+// limits refuses the change if it leaves a state too large. Expired entries do not count.
 func (c *change) limits() error {
 	for i := range c.s.cfg.States {
 		st := &c.s.cfg.States[i]
@@ -82,7 +81,7 @@ func (c *change) limits() error {
 	return nil
 }
 
-// removeExpired removes what is over from a state.
+// removeExpired removes the expired entries of a state.
 func (c *change) removeExpired(state int) error {
 	st := &c.s.cfg.States[state]
 	type entry struct{ key, old, live []byte }

@@ -1,8 +1,6 @@
-// Package boltbackend is an example of a state backend that is not the project's: a
-// bbolt file for each working state, complete and small. It passes the suite of
-// package backendtest. holdfastd-bolt beside it is a daemon that has it.
+// Package boltbackend is a small but complete example of a custom state backend, with one bbolt file for each working state. It
+// passes the suite of package backendtest. The neighbouring command holdfastd-bolt is a daemon that includes it.
 //
-// What makes it an example and not a recommendation: a checkpoint writes
-// everything each time, and what is over (TTL) goes only when its key is written
-// again or room is needed.
+// It is not meant for production: every checkpoint writes the whole state, and expired entries are removed only when their key is
+// written again or room is needed.
 package boltbackend

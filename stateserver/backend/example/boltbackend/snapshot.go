@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// A snapshot is one part: for each entry its key in the bucket and its value, each
-// behind its length as a uvarint, in the order of the bucket.
+// A snapshot has one part. It holds each entry's bucket key and value, each prefixed with its length as a uvarint, in the order of
+// the bucket.
 const (
 	partName = "entries"
 	format   = "example-bolt"
@@ -33,7 +33,7 @@ func (s *State) Cut(uint64) (backend.Snapshot, error) {
 type snapshot struct{ tx *bbolt.Tx }
 
 // Release implements backend.Snapshot.
-func (sn *snapshot) Release() { _ = sn.tx.Rollback() } // of a read: there is nothing to fail
+func (sn *snapshot) Release() { _ = sn.tx.Rollback() } // rolling back a read transaction cannot fail
 
 // Write implements backend.Snapshot.
 func (sn *snapshot) Write(ctx context.Context, files backend.Files, _ *backend.Base, _ bool) ([]*holdfastv1.StateHandle, error) {
@@ -96,7 +96,7 @@ func openEntries(ctx context.Context, files backend.Files, handles []*holdfastv1
 	return &entries{file: f, r: bufio.NewReaderSize(f, 64<<10)}, nil
 }
 
-// maxPart bounds what a damaged length can ask for.
+// maxPart limits the memory that a damaged length can make the reader allocate.
 const maxPart = 32 << 20
 
 // Next implements backend.Entries.
@@ -137,8 +137,7 @@ func (e *entries) chunk() ([]byte, error) {
 	return b, err
 }
 
-// fail reads on to the end: if the file is not what was written, that is the error,
-// which names it.
+// fail records an error. It first reads to the end of the file, because a hash mismatch is the better error, and names the file.
 func (e *entries) fail(err error) {
 	if _, file := io.Copy(io.Discard, e.r); file != nil {
 		err = file
