@@ -18,11 +18,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// Bounds of what a client of the public port can take up before it has said
-// anything of use.
+// Limits on the resources that a client of the public port can use before it has sent a valid request.
 const (
-	// maxConnStreams bounds the streams of one connection; a client waits for its
-	// turn with more. No client of this project has more than one.
+	// maxConnStreams limits the streams of one connection; further streams wait. No client of this project opens more than one.
 	maxConnStreams = 1024
 	// maxHeaderBytes bounds the headers of a call.
 	maxHeaderBytes = 64 << 10
@@ -38,7 +36,7 @@ const (
 	maxSendBytes = 64 << 20
 )
 
-// guard keeps bad input at the public port from costing anything else.
+// guard returns the server options that keep bad input at the public port from harming the rest of the node.
 func (s *Server) guard(port *intake.Port) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(link.MaxMessageBytes), grpc.MaxConcurrentStreams(maxConnStreams),
@@ -52,8 +50,7 @@ func (s *Server) guard(port *intake.Port) []grpc.ServerOption {
 	}
 }
 
-// countStreams refuses streams above the bound of this node. Those of health
-// checks do not count.
+// countStreams refuses streams above this node's limit. Health checks do not count.
 func (s *Server) countStreams(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if strings.HasPrefix(info.FullMethod, "/grpc.health.") {
 		return handler(srv, stream)

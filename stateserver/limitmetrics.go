@@ -17,7 +17,7 @@ var (
 	quotaDesc   = prometheus.NewDesc("holdfast_stateserver_quota_limit", "The quota of a job, a user or the cluster. Only the leader has it.", []string{"subject", "resource"}, nil)
 )
 
-// limitsCollector reads off the memory budget and the quotas.
+// limitsCollector reads the memory budget and the quotas at each scrape.
 type limitsCollector struct{ s *Server }
 
 // Describe implements prometheus.Collector.

@@ -18,12 +18,12 @@ const (
 	// membershipTick is how often a node checks whether it is still a member. A member that knows a leader checks only
 	// every settledTick, and when the leader changes.
 	membershipTick, settledTick = 100 * time.Millisecond, 500 * time.Millisecond
-	// leaderlessDoubt is how long a node without a leader waits before it asks
-	// others whether it was removed: one that was down meanwhile was not told.
+	// leaderlessDoubt is how long a node without a leader waits before it asks others whether it was removed. A node that was down
+	// during its removal was never told.
 	leaderlessDoubt = time.Second
 )
 
-// unfit returns why this node cannot serve operators now, nil if it can.
+// unfit returns why this node cannot serve workers now, or nil if it can.
 func (s *Server) unfit() *holdfastv1.Error {
 	if e := s.node.NotMember(); e != nil {
 		return e
@@ -34,8 +34,8 @@ func (s *Server) unfit() *holdfastv1.Error {
 	return nil
 }
 
-// membersOnly refuses the calls of clients while this node is no member. What it
-// tells about itself, and its health, it tells always.
+// membersOnly refuses the calls of clients while this node is not a member. Calls about the node itself and its health are always
+// answered.
 func (s *Server) membersOnly(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	if strings.HasPrefix(info.FullMethod, "/holdfast.") && info.FullMethod != holdfastv1.ClusterService_Describe_FullMethodName {
 		if e := s.node.NotMember(); e != nil {
@@ -45,8 +45,7 @@ func (s *Server) membersOnly(ctx context.Context, req any, info *grpc.UnaryServe
 	return handler(ctx, req)
 }
 
-// watchMembership finds out that this node was removed, and says so once. Its
-// streams see it by themselves.
+// watchMembership detects that this node was removed, and logs that once. Its streams notice the removal by themselves.
 func (s *Server) watchMembership(ctx context.Context) {
 	changes, stop := s.node.LeaderChanges()
 	defer stop()
@@ -79,8 +78,8 @@ func (s *Server) watchMembership(ctx context.Context) {
 	}
 }
 
-// doubtsMembership reports whether a node that was a member may have been removed:
-// the configuration it knows lacks it, or no leader has spoken to it of late.
+// doubtsMembership reports whether a former member may have been removed: its own configuration lacks it, or no leader has
+// contacted it recently.
 func (s *Server) doubtsMembership() bool {
 	if !s.admitted() {
 		return false // AddNode may be under way, or have ended half way
@@ -89,8 +88,8 @@ func (s *Server) doubtsMembership() bool {
 	return !s.listed() || since != nil && time.Since(*since) > leaderlessDoubt
 }
 
-// admitted reports whether the log has a record of this node, or once had: the end
-// of the record may be the last thing that a removed node is sent.
+// admitted reports whether the log has ever had a record of this node. The deletion of that record may be the last entry that a
+// removed node receives.
 func (s *Server) admitted() bool {
 	if s.node.Admitted() {
 		return true
@@ -106,7 +105,7 @@ func (s *Server) admitted() bool {
 	return true
 }
 
-// listed reports whether the configuration that this node knows has it.
+// listed reports whether this node is in the configuration that it knows.
 func (s *Server) listed() bool {
 	for _, m := range s.node.Members() {
 		if m.ID == s.node.ID() {

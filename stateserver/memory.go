@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// memoryEvery is how often the state in the log is measured at most. Measuring takes at most a part in measureShare of the time.
+	// memoryEvery is the minimum interval for measuring the state in the log. Measuring takes at most 1/measureShare of the time.
 	memoryEvery, measureShare = 100 * time.Millisecond, 200
 	// suspendWait bounds the proposal that suspends a job.
 	suspendWait = 10 * time.Second
@@ -25,7 +25,7 @@ const (
 // memoryWatch keeps a node within its memory budget: it accounts for the state in the log, warns when the budget is nearly used up, and
 // suspends the jobs that do not fit. Whatever else holds memory keeps its own account.
 type memoryWatch struct {
-	// inLog has an account for each job on the memory backend, as of the log's entry measured.
+	// inLog has an account for each job on the memory backend, as of the log index measured.
 	inLog    map[string]*budget.Account
 	measured uint64
 	// warning is set while the budget is nearly used up.
@@ -97,7 +97,8 @@ func (s *Server) measureLog() {
 	}
 }
 
-// warnOfMemory names the job that holds most while the budget is nearly used up: in the log once, and to the leader for `holdfast describe`.
+// warnOfMemory names the job that uses the most memory while the budget is nearly used up. It logs that once, and reports it to the
+// leader for `holdfast describe`.
 func (s *Server) warnOfMemory() {
 	b := s.cfg.Memory
 	if !b.Tight() {
@@ -124,7 +125,7 @@ func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
 	for ctx.Err() == nil {
 		var c *internalv1.Command
 		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-			if view.Has(feature.MemorySuspension) { // before that only state on hosts suspends a job, by the flush that is refused
+			if view.Has(feature.MemorySuspension) { // before this feature, only a refused flush of state on hosts suspends a job
 				c = driver.Suspension(view, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
 			}
 		})
@@ -136,7 +137,7 @@ func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
 		case <-ctx.Done():
 		}
 	}
-	s.memory.inLog[e.Job].SetRunning(false) // so that it is judged anew if it runs again
+	s.memory.inLog[e.Job].SetRunning(false) // so that the budget considers the job afresh if it runs again
 }
 
 func (s *Server) proposeSuspension(ctx context.Context, c *internalv1.Command) (applied bool) {

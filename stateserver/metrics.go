@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// metrics are what a node's edge counts and times.
+// metrics holds the counters and histograms of a node's API.
 type metrics struct {
 	up, down frameCounters
 	resent   prometheus.Counter
@@ -50,8 +50,7 @@ func newFrameCounters(kind protoreflect.OneofDescriptor, frames, bytes *promethe
 	return c
 }
 
-// count takes a message and its size on the wire. One of a kind that this
-// version does not know is not counted; it ends its stream.
+// count records a message and its size on the wire. A message of an unknown kind is not counted; it ends its stream.
 func (c frameCounters) count(m protoreflect.ProtoMessage, bytes int) {
 	f := m.ProtoReflect().WhichOneof(c.kind)
 	if f == nil {
@@ -81,7 +80,7 @@ func newMetrics() *metrics {
 	return m
 }
 
-// The metrics that are read off when they are asked for.
+// These metrics are computed at scrape time.
 var (
 	streamsDesc   = prometheus.NewDesc("holdfast_stateserver_streams", "Operator streams on this node by state: those that run a subtask, and standbys.", []string{"state"}, nil)
 	inFlightDesc  = prometheus.NewDesc("holdfast_stateserver_flushes_in_flight", "Flush, CheckpointReady and Finished frames that are not answered yet.", nil, nil)
@@ -100,7 +99,7 @@ var (
 	infoDesc      = prometheus.NewDesc("holdfast_stateserver_node_info", "Always 1; the labels identify this node.", []string{"node", "node_id", "cluster_id", "version"}, nil)
 )
 
-// serverCollector reads off a server.
+// serverCollector collects the metrics of a server at scrape time.
 type serverCollector struct{ s *Server }
 
 // Describe implements prometheus.Collector.
@@ -138,7 +137,8 @@ func (c serverCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(infoDesc, 1, c.s.node.Name(), c.s.node.ID(), c.s.node.ClusterID(), version.Version)
 }
 
-// collectSources sends how far jobs are. While a job ends and its successor begins, streams of both may be here.
+// collectSources reports the progress of the jobs' sources. While a job ends and its successor starts, this node may have streams
+// of both.
 func (c serverCollector) collectSources(ch chan<- prometheus.Metric) {
 	type source struct{ job, operator string }
 	records, failed, lags := map[source]uint64{}, map[source]uint64{}, map[source]uint64{}
@@ -164,12 +164,10 @@ func (c serverCollector) collectSources(ch chan<- prometheus.Metric) {
 	}
 }
 
-// statsHandler counts what gRPC tells of the client port. It knows the size of
-// each message, so nothing is measured twice.
+// statsHandler counts gRPC's events on the client port. gRPC reports the size of each message, so nothing is measured twice.
 type statsHandler struct {
 	m *metrics
-	// methods are the names of known methods: a label for each word that
-	// somebody may call would have no bound.
+	// methods has the names of the known methods. Labels for arbitrary names from callers would be unbounded.
 	methods map[string]string
 }
 

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// peerService answers the other nodes: link.PeerService what is asked about the log, and here what other rooms know.
+// peerService serves the other nodes. link.PeerService answers the calls about the log, and this type answers those about other
+// packages.
 type peerService struct {
 	link.PeerService
 	s *Server

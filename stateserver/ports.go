@@ -41,7 +41,7 @@ func (s *Server) ScreenREST(ctx context.Context, c access.Credentials) error {
 	return err
 }
 
-// makePorts makes the gRPC servers: for clients, for this process, and for other nodes.
+// makePorts creates the gRPC servers for clients, for this process and for other nodes.
 func (s *Server) makePorts() (err error) {
 	s.access, err = access.New(s.node, access.Config{
 		Settings: s.cfg.Access, Certificates: s.cfg.ClientCertificates, CaughtUp: s.caughtUp, AwaitCaughtUp: s.awaitCaughtUp,
@@ -69,13 +69,13 @@ func (s *Server) makePorts() (err error) {
 		grpc.StaticStreamWindowSize(link.WindowBytes), grpc.StaticConnWindowSize(link.WindowBytes), grpc.WriteBufferSize(link.WriteBytes),
 		grpc.ReadBufferSize(link.WriteBytes),
 		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false), s.access.Forwarded))
-	s.admin.Register((&intake.Port{Gate: s.gate}).Registrar(s.internal)) // for the calls of clients that other nodes pass on
-	holdfastv1.RegisterOperatorServiceServer(s.internal, s.operators)    // for what other nodes run in the simple mode
+	s.admin.Register((&intake.Port{Gate: s.gate}).Registrar(s.internal)) // for client calls that other nodes forward
+	holdfastv1.RegisterOperatorServiceServer(s.internal, s.operators)    // for simple-mode operators that other nodes run
 	internalv1.RegisterPeerServiceServer(s.internal, &peerService{link.PeerService{Node: s.node}, s})
 	return nil
 }
 
-// newPublic makes a server for clients. It forwards to the leader what only the leader may answer.
+// newPublic creates a server for clients. It forwards the calls that only the leader may answer.
 func (s *Server) newPublic(port *intake.Port, credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
 	opts = slices.Concat(opts, s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials))
 	server := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(maxSendBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),

@@ -41,72 +41,69 @@ import (
 
 // Config holds the settings of a Server.
 type Config struct {
-	// ClientAddress is the address told to clients, host:port.
+	// ClientAddress is the host:port that is advertised to clients.
 	ClientAddress string
-	// Credentials secure the port for clients; nil: it has no TLS.
+	// Credentials secure the client port. If nil, the port has no TLS.
 	Credentials credentials.TransportCredentials
-	// ClientCertificates: that port has authorities for the certificates of clients.
+	// ClientCertificates is set if that port has CAs for client certificates.
 	ClientCertificates bool
-	// Access says by what else the node knows its callers.
+	// Access configures the other ways in which callers authenticate.
 	Access config.Access
 	// Backup is the schedule of backups.
 	Backup config.Backup
-	// HeartbeatInterval and SessionTimeout are told to operator processes.
+	// HeartbeatInterval and SessionTimeout are sent to operator processes.
 	HeartbeatInterval, SessionTimeout time.Duration
-	// ReconnectGrace is how long the process of a broken stream may take.
+	// ReconnectGrace is how long a process may take to reconnect after its stream breaks.
 	ReconnectGrace time.Duration
-	// TakeOverTimeout and StandByTime are those of driver.Config.
+	// TakeOverTimeout and StandByTime are as in driver.Config.
 	TakeOverTimeout, StandByTime time.Duration
-	// ScaleUpDelay and ScaleDownDelay are its ScaleUp and ScaleDown.
+	// ScaleUpDelay and ScaleDownDelay are ScaleUp and ScaleDown of driver.Config.
 	ScaleUpDelay, ScaleDownDelay time.Duration
-	// AgentTimeout is that of driver.Config.
+	// AgentTimeout is as in driver.Config.
 	AgentTimeout time.Duration
-	// JoinAddresses are where an agent asks to be a member: peer addresses of some.
+	// JoinAddresses are the peer addresses of the members that an agent asks to join.
 	JoinAddresses []string
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
-	// KeepState is how long the state of a job can be had that was ended, or has failed.
+	// KeepState is how long the state of an ended or failed job stays available.
 	KeepState time.Duration
-	// StatusInterval is how often the leader is told of this host's streams.
+	// StatusInterval is how often this host reports its streams to the leader.
 	StatusInterval time.Duration
-	// MaxStreams bounds the streams that clients have open on this node at a
-	// time.
+	// MaxStreams limits the streams that clients have open on this node at a time.
 	MaxStreams uint32
-	// Storages opens the directories of checkpoints and savepoints; nil: the node
-	// has none.
+	// Storages opens the directories of checkpoints and savepoints. If nil, the node has no storage.
 	Storages *storage.Registry
-	// MetricsAddress is told to who asks for it; empty: there is none.
+	// MetricsAddress is the advertised address of the metrics port, or empty if there is none.
 	MetricsAddress string
-	// Metrics is the registry of the node's metrics. nil: they are counted and
-	// shown to nobody.
+	// Metrics is the registry of the node's metrics. If nil, they are counted but not exported.
 	Metrics prometheus.Registerer
-	// Tracing says where traces go; without an endpoint there are none.
+	// Tracing configures the export of traces. Without an endpoint, tracing is off.
 	Tracing config.Tracing
-	// Backends has the state backends beside memory. nil: none.
+	// Backends has the state backends other than memory. It may be nil.
 	Backends *backend.Registry
-	// StateDir is where their working state may be on the node's disk, a directory
-	// each. It is theirs alone, and removed first. StateCacheBytes bounds what each may take of memory, 0: no bound.
+	// StateDir is where the backends keep working state on the node's disk, in one directory each. It must not be shared, because
+	// it is removed at startup. StateCacheBytes limits the memory of each backend; 0 means no limit.
 	StateDir        string
 	StateCacheBytes int64
-	// StateDiskBytes bounds the files in StateDir. 0: only the reserve for the Raft log does.
+	// StateDiskBytes limits the size of the files in StateDir. If 0, only the reserve for the Raft log limits them.
 	StateDiskBytes int64
 	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
 	NoStandbyCopies bool
-	// Memory is what all jobs together may use here. nil: there is no limit.
+	// Memory is the budget that all jobs on this node share. If nil, there is no limit.
 	Memory *budget.Budget
-	// SpoolBytes is what a subtask may have put out after the newest completed
-	// checkpoint before the host holds its answers back. 0: 64 MiB.
+	// SpoolBytes is how much a subtask may emit after the newest completed checkpoint before the host delays its responses. 0 means
+	// 64 MiB.
 	SpoolBytes int64
 	// BacklogBytes is how much output may wait in one sink; 0 means no limit.
 	BacklogBytes uint64
-	// Connectors are the node's sources and sinks. Delivery is the service of the sinks that programs have.
+	// Connectors are the node's sources and sinks. Delivery serves the sinks that programs implement.
 	Connectors *connector.Table
 	Delivery   simplev1.DeliveryServiceServer
-	// Simple serves programs in the simple mode, with the Server as its node. nil: there is no such mode.
+	// Simple serves programs in the simple mode, with the Server as its node. If nil, the simple mode is off.
 	Simple simplev1.SimpleServiceServer
-	// Publish publishes the output of completed checkpoints. nil: into Kafka.
+	// Publish publishes the output of completed checkpoints. If nil, output is published to Kafka.
 	Publish output.PublishFunc
-	// StateOption gives the backends what the node's configuration has for them.
+	// StateOption returns the backend options from the node's configuration.
 	StateOption func(key string) string
 	// Clock is read once, as the wall clock. Default: time.Now.
 	Clock  func() time.Time
@@ -118,17 +115,17 @@ type Server struct {
 	cfg  Config
 	node *link.Node
 	log  *slog.Logger
-	// incarnation is random: what this process has in its memory is gone when another
-	// one registers.
+	// incarnation is a random id of this process. When another one registers, the state in this process's memory is known to be
+	// lost.
 	incarnation string
 
 	// sessions are the operator streams of this node, which operators serves.
 	sessions  *stream.Sessions
 	operators *stream.Service
-	// directories are those of jobs in checkpoint storage, states the working states of backends on hosts.
+	// directories are the jobs' directories in checkpoint storage, and states are the backends' working states on hosts.
 	directories *jobfiles.Directories
 	states      *hosting.States
-	// spools keep output until a checkpoint has it, publishers put it into Kafka then.
+	// spools keep output until a checkpoint covers it, and publishers then write it to Kafka.
 	spools     *output.Spools
 	publishers *output.Publishers
 	// exchange moves records between subtasks.
@@ -144,10 +141,10 @@ type Server struct {
 	progress progress
 	memory   memoryWatch
 	disk     diskWatch
-	// tracer is nil where there are no traces.
+	// tracer is nil if tracing is off.
 	tracer *tracing.Tracer
 
-	// local serves what public does, to localConn.
+	// local serves the same services as public, to localConn.
 	public, internal, local *grpc.Server
 	localConn               *access.Local
 	gate                    *intake.Gate
@@ -156,12 +153,11 @@ type Server struct {
 	cancel                  context.CancelFunc
 	// stopJoining ends keepJoined, for an agent that leaves.
 	stopJoining context.CancelFunc
-	// leaderless is since when this node has heard of no leader; nil while it
-	// knows one.
+	// leaderless is the time since which this node has had no leader, or nil while it has one.
 	leaderless atomic.Pointer[time.Time]
-	// led: it has known one since its start.
+	// led is set once the node has known a leader.
 	led atomic.Bool
-	// streams counts those that clients have open.
+	// streams counts the open client streams.
 	streams atomic.Int64
 	// caughtUp is closed once this node has caught up with a leader since it started.
 	caughtUp chan struct{}
@@ -226,7 +222,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// registerMetrics shows the metrics, if there is a registry for them.
+// registerMetrics registers the metrics, if there is a registry.
 func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
@@ -326,7 +322,7 @@ func (s *Server) Close() {
 	s.cancel()
 	s.health.Shutdown()
 	s.public.Stop()
-	_ = s.localConn.Close() // fails only if it is closed already
+	_ = s.localConn.Close() // fails only if it is already closed
 	s.local.Stop()
 	s.internal.Stop()
 	s.node.Close()

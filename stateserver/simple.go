@@ -16,8 +16,8 @@ import (
 // connection breaks when ctx ends. Without an address the connection leads to this node, which authorizes each call as one of that stream's
 // caller.
 //
-// With the client address of another node its streams go there, by the port for nodes. Nobody judges them: they are for a slot that this
-// node has admitted, and has sent to the state of a subtask.
+// With another node's client address, the streams go to that node's peer port. They are not authorized there, because this node has
+// already admitted their slot and directed it to a subtask's state.
 func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	if address == "" || address == s.cfg.ClientAddress {
 		return s.localConn.DialFor(ctx, opts...)

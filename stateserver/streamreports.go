@@ -18,8 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// register keeps in the log where clients reach this node and which cluster
-// versions it supports, as long as it is a member.
+// register keeps this node's client address and supported cluster versions up to date in the log, while it is a member.
 func (s *Server) register(ctx context.Context) {
 	tick := time.NewTicker(registerEvery)
 	defer tick.Stop()
@@ -43,7 +42,7 @@ func (s *Server) register(ctx context.Context) {
 	}
 }
 
-// registerEvery is how often a node looks whether its record is as it should be.
+// registerEvery is how often a node checks its record.
 const registerEvery = time.Second
 
 func (s *Server) registerOnce(ctx context.Context) *holdfastv1.Error {
@@ -70,8 +69,8 @@ func (s *Server) registerOnce(ctx context.Context) *holdfastv1.Error {
 	return nil
 }
 
-// reportStreams tells the leader which operator streams this host has: at each
-// change, after a change of the leader, and every status interval.
+// reportStreams reports this host's operator streams to the leader: at each change, after a leader change, and every status
+// interval.
 func (s *Server) reportStreams(ctx context.Context) {
 	changes, stop := s.node.LeaderChanges()
 	defer stop()
@@ -96,14 +95,14 @@ func (s *Server) reportOnce(ctx context.Context) {
 		r.LatelyInstanceIds = s.sessions.Lately()
 	}
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-		// Before its entry the log counts what an earlier process had as this node's.
+		// Until this process has registered, the log attributes an earlier process's state to this node.
 		if view.NodeOf(s.node.ID()).GetIncarnation() == s.incarnation {
 			r.Incarnation = s.incarnation
 		}
 	})
 	leader := s.node.LeaderID()
 	if leader == "" || leader == s.node.ID() {
-		// Not yet leading for good: the next tick tells it.
+		// If leadership is not established yet, the next tick reports again.
 		answer, _ := s.lead.Observe(r)
 		s.sessions.Told(answer)
 		return

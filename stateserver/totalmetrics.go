@@ -13,7 +13,7 @@ var (
 	totalsDesc  = prometheus.NewDesc("holdfast_stateserver_operator_records_total", "What an operator has done since its job began, by kind: in, out, late, late_emitted (to a side output), skipped, dead_lettered, revised or withdrawn. Absent while it is 0. Take the maximum over the nodes.", []string{"job_name", "operator", "kind"}, nil)
 )
 
-// totalsCollector reads off the totals of the jobs that have not ended.
+// totalsCollector collects the totals of the jobs that have not ended.
 type totalsCollector struct{ s *Server }
 
 // Describe implements prometheus.Collector.

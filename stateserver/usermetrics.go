@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/stream"
 )
 
-// The names that user code gives are values of labels, so no name can be invalid or collide with another metric.
+// Names from user code are label values, so they cannot be invalid or collide with another metric.
 var (
 	functionLabels = []string{"job_name", "subtask", "operator", "function"}
 	userLabels     = slices.Concat(functionLabels, []string{"group", "name"})

@@ -41,10 +41,10 @@ func (m *States) restored(ctx context.Context, sub *subject) (backend.State, err
 	return retryRestore(ctx, log, sub, began, func() (backend.State, error) { return m.tryRestore(ctx, sub) })
 }
 
-// retryRestore tries until it has succeeded, ctx ends or no other try can fix it.
+// retryRestore retries until it succeeds, ctx ends, or the error is permanent.
 func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, began time.Time, try func() (T, error)) (out T, err error) {
 	pauses := backoff.New(restoreRetryFirst, restoreRetryMax)
-	var refusing time.Time // since when the storage refuses this node; zero: it does not
+	var refusing time.Time // when the storage began to refuse this node, or zero
 	for {
 		storage.MeterOf(ctx).Restart(coordinator.FileBytes(sub.restore.Handles))
 		out, err = try()
@@ -70,7 +70,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 				fmt.Sprintf("the state of checkpoint %d cannot be restored: %s", sub.restore.CheckpointID, err), "checkpoint", fmt.Sprint(sub.restore.CheckpointID))}
 		}
 		if refusing.IsZero() && !jobfiles.Transient(err) {
-			return out, err // of this host: another attempt may get another one
+			return out, err // the failure is this host's, and another attempt may get another host
 		}
 		if sub.seenBy != nil && !refusing.IsZero() && time.Since(refusing) > elsewhereAfter {
 			if address := sub.seenBy(ctx, sub); address != "" {
@@ -85,7 +85,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 	}
 }
 
-// tryRestore is one try, into a state of its own.
+// tryRestore makes one try to restore, into a new state.
 func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, error) {
 	b, err := m.backends.Get(sub.view.Backend)
 	if err != nil {
@@ -119,8 +119,7 @@ func (m *States) fill(ctx context.Context, sub *subject, st backend.State) error
 	return st.Restore(ctx, files, sub.restore.Handles)
 }
 
-// lost reports whether an error says that the snapshot is not what was written: no other
-// host could restore it, at no other time.
+// lost reports whether an error says that the snapshot differs from what was written, so that no host could ever restore it.
 func lost(err error) bool {
 	for _, e := range []error{backend.ErrDamaged, filestore.ErrLost, storage.ErrCorrupt, metadata.ErrNewer, snapshots.ErrKeySpread} {
 		if errors.Is(err, e) {
@@ -130,17 +129,16 @@ func lost(err error) bool {
 	return false
 }
 
-// refusesNode reports whether this node cannot get at the snapshot now, for a reason that is
-// no outage: its mount is missing, its credentials or its clock are wrong, or a file is not
-// to be seen. Another node may see it, and this one may a little later.
+// refusesNode reports whether this node cannot access the snapshot for a reason other than an outage: a missing mount, wrong
+// credentials, a wrong clock, or an invisible file. Another node may succeed, and so may this one a little later.
 func refusesNode(err error) bool {
 	var s *storage.Error
 	isStorage := errors.As(err, &s) || errors.Is(err, storage.ErrRefused) || errors.Is(err, storage.ErrUnknownScheme)
 	return isStorage && storage.Permanent(err) && !lost(err) && !errors.Is(err, context.Canceled)
 }
 
-// fillFromSnapshot fills a state from the snapshot that its job was submitted with:
-// from every subtask's part of it that has key groups of this one.
+// fillFromSnapshot fills a state from the snapshot that its job was submitted with. It reads the part of every old subtask whose
+// key groups overlap this subtask's.
 func (m *States) fillFromSnapshot(ctx context.Context, sub *subject, st backend.State) error {
 	return m.readSnapshot(ctx, sub, st, func(es backend.Entries) error { return st.Load(ctx, es) })
 }
@@ -176,7 +174,7 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, st backend.Stat
 	return take(metered{es, storage.MeterOf(ctx)})
 }
 
-// metered counts the entries that are taken.
+// metered counts the entries that are read.
 type metered struct {
 	backend.Entries
 	meter *storage.Meter
@@ -191,7 +189,7 @@ func (m metered) Next() bool {
 	return more
 }
 
-// declared returns what a job says of a state, nil if nothing.
+// declared returns a job's descriptor of a state, or nil.
 func declared(spec *holdfastv1.JobSpec, id *holdfastv1.StateId) *holdfastv1.StateDescriptor {
 	for _, o := range spec.GetOperators() {
 		for _, d := range o.GetStates() {

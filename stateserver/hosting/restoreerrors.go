@@ -14,13 +14,12 @@ import (
 )
 
 const (
-	// RestorePatience is how long a restore is tried that this node is refused: a mount
-	// may come, a role be renewed, a clock be set. After that the job is suspended, so that
-	// somebody looks.
+	// RestorePatience is how long a node retries a restore that the storage refuses, in case a mount appears, a role is renewed or
+	// a clock is set. After that the job is suspended, so that the user notices.
 	RestorePatience = 5 * time.Minute
 	// elsewhereAfter is when other nodes are asked whether they see the snapshot.
 	elsewhereAfter = 3 * time.Second
-	// askWait bounds the answer of one.
+	// askWait is the timeout for each of those nodes.
 	askWait = time.Second
 )
 
@@ -39,8 +38,8 @@ func (e Elsewhere) Error() string {
 // Unwrap returns the reason why this node cannot start the attempt.
 func (e Elsewhere) Unwrap() error { return e.Err }
 
-// seenBy finds a node with a vote that sees the files that an attempt begins with, "" for none. A job
-// whose restarts are counted stays: moving costs one.
+// seenBy returns the address of a voter that can see the files which an attempt starts from, or "". A job whose restarts are
+// limited does not move, because moving costs a restart.
 func (m *States) seenBy(ctx context.Context, sub *subject) (address string) {
 	if !restartsForEver(sub.spec) {
 		return ""

@@ -21,8 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
-// queueSize is more than a stream may have open at a time, so that its reader
-// never waits for the state.
+// queueSize exceeds the number of frames that a stream may have open, so that its reader never waits for the state.
 const queueSize = 256
 
 // State is the working state of one attempt or, without checkpoints, of all attempts of a subtask. One goroutine runs the tasks of the owner's
@@ -33,23 +32,22 @@ type State struct {
 	jobID       string
 	directoryID string
 	subtask     uint64
-	token       uint64 // of the attempt that it was opened for
-	origin      uint64 // of the home; 0 with checkpoints
+	token       uint64 // the token of the attempt that the state was opened for
+	origin      uint64 // the origin of the home; 0 in a job with checkpoints
 	checkpoints bool
 	config      *holdfastv1.CheckpointConfig
 	names       map[uint32]string // of states, for people
 	stateIDs    []uint32
 	space       keyedstate.SpaceConfig
-	// Entries is the state as clients see it: with lists and maps that are kept by entry. It is for tasks.
+	// Entries is the state as clients see it, with lists and maps that are stored by entry. Only tasks may use it.
 	Entries *byentry.State
-	// timers are the next ones of the states that somebody asked for, by number. It is for tasks.
+	// timers caches the next timers of each state that was queried, by state id. Only tasks may use it.
 	timers map[uint32]*timers.Index
 
-	// owner is the token whose tasks are done; 0: nobody's.
+	// owner is the token of the attempt whose tasks run, or 0 for none.
 	owner atomic.Uint64
 	tasks chan task
-	// asks are what tools want done, one at a time: they take no room from the stream,
-	// whose reader must never wait.
+	// asks carries the requests of tools, one at a time. It is separate from the stream's queue, whose reader must never wait.
 	asks  chan func(st backend.State)
 	ctx   context.Context // ends with close
 	stop  context.CancelFunc
@@ -59,13 +57,13 @@ type State struct {
 	flushed atomic.Uint64
 
 	uploads jobfiles.Uploads
-	// uploadsEarly is set once the state has been given its files for that.
+	// uploadsEarly is set once the state has been given its files for early uploads.
 	uploadsEarly bool
-	// memory is nil where the state takes none of its own.
+	// memory is nil if the state uses no memory outside its backend's cache.
 	memory *budget.Account
 }
 
-// task is something to do with a state, for the owner with a token.
+// task is an operation on a state, for the attempt with a given token.
 type task struct {
 	token uint64
 	do    func(st backend.State)
@@ -73,7 +71,7 @@ type task struct {
 
 func newState(m *States, sub *subject, st backend.State) *State {
 	ctx, stop := context.WithCancel(m.node.Context())
-	context.AfterFunc(ctx, sub.stopWaiting) // or close would wait for a write that waits for room
+	context.AfterFunc(ctx, sub.stopWaiting) // otherwise close would wait for a write that waits for disk space
 	h := &State{
 		m: m, jobID: sub.view.JobID, directoryID: sub.view.DirectoryID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
 		config: sub.spec.Checkpoint, space: sub.space, names: map[uint32]string{}, timers: map[uint32]*timers.Index{}, tasks: make(chan task, queueSize), asks: make(chan func(backend.State)), ctx: ctx, stop: stop, ended: make(chan struct{}),
@@ -146,7 +144,7 @@ func (h *State) Submit(token uint64, do func(st backend.State)) {
 	}
 }
 
-// ask runs something for a tool, between two frames.
+// ask runs a function for a tool, between two frames.
 func (h *State) ask(ctx context.Context, do func(st backend.State)) error {
 	done := make(chan struct{})
 	run := func(st backend.State) {
@@ -170,20 +168,19 @@ func (h *State) ask(ctx context.Context, do func(st backend.State)) error {
 	}
 }
 
-// move makes another attempt the owner, once the frame that the old one has in hand
-// is done; those after it are not begun (rule H4).
+// move makes another attempt the owner, once the old owner's current frame is done. Its later frames are not started (rule H4).
 func (h *State) move(ctx context.Context, token uint64) error {
 	h.owner.Store(0)
 	if err := h.ask(ctx, func(backend.State) { h.dropTasks() }); err != nil {
 		return err
 	}
-	h.memory.SetRunning(false) // the new attempt is judged anew
+	h.memory.SetRunning(false) // the budget considers the new attempt afresh
 	h.memory.SetRunning(true)
 	h.owner.Store(token)
 	return nil
 }
 
-// dropTasks makes room: nothing of what waits will be begun.
+// dropTasks discards the queued tasks.
 func (h *State) dropTasks() {
 	for {
 		select {
@@ -194,7 +191,7 @@ func (h *State) dropTasks() {
 	}
 }
 
-// close ends the state after the task in hand, and waits for it.
+// close closes the state after the current task, and waits for that.
 func (h *State) close() {
 	h.owner.Store(0)
 	h.stop()

@@ -25,7 +25,7 @@ import (
 // Node is the part of a node that working state depends on.
 type Node interface {
 	ID() string
-	// Read and WaitApplied are of what the log has made here so far.
+	// Read and WaitApplied concern the state that this node has applied so far.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	WaitApplied(ctx context.Context, index uint64) error
 	AppliedIndex() uint64
@@ -38,7 +38,7 @@ type Node interface {
 	Peer(id string) (internalv1.PeerServiceClient, error)
 	// RecordsConn is a second connection to a node, for bulk data.
 	RecordsConn(id string) (grpc.ClientConnInterface, error)
-	// Context ends when the node stops serving, which waits for what Go runs.
+	// Context ends when the node stops serving. The node then waits for the goroutines started with Go.
 	Context() context.Context
 	Go(f func())
 }
@@ -51,7 +51,7 @@ type States struct {
 	backends    *backend.Set
 	directories *jobfiles.Directories
 	disk        *diskspace.Guard
-	// incarnation is that of this process.
+	// incarnation identifies this process.
 	incarnation string
 
 	// memory is the budget of the node, and caches has the names of the backends whose cache of cacheBytes is charged to it.
@@ -66,7 +66,7 @@ type States struct {
 	bySubtask map[uint64]*slot
 }
 
-// slot serialises what becomes of the state of one subtask here.
+// slot serializes the opening and closing of one subtask's state on this node.
 type slot struct {
 	mu sync.Mutex
 	h  *State // nil: none
@@ -122,14 +122,14 @@ type subject struct {
 	// origin is the checkpoint of another job of this cluster that the attempt begins from, nil for none.
 	origin *coordinator.Snapshot
 	states []*holdfastv1.StateId
-	// index of parallelism, and the operator states of its chain.
+	// The subtask's index, its parallelism, and the operator states of its chain.
 	index, parallelism uint32
 	operatorStates     []coordinator.DeclaredOperatorState
 	// room is backend.Spec.Room of its state. stopWaiting ends lifetime, so that the state's calls fail where they would wait.
 	lifetime    context.Context
 	room        func(n int) error
 	stopWaiting context.CancelFunc
-	// seenBy is States.seenBy; nil: nobody is asked.
+	// seenBy is States.seenBy. If it is nil, no other node is asked.
 	seenBy func(ctx context.Context, sub *subject) (address string)
 	// account has the memory of the state that was opened last.
 	account *budget.Account
@@ -144,15 +144,14 @@ func (m *States) Open(ctx context.Context, subtask, token uint64) (*State, error
 	return m.openSubject(ctx, sub)
 }
 
-// openSubject gives an attempt its state (rules C1 and W2): the one that its home has, or a
-// new one, restored from what the attempt begins from. What this host had for the
-// subtask before is closed first, after the frame that it has in hand (rule H4).
+// openSubject gives an attempt its state (rules C1 and W2): either the state in its home, or a new one from its restore point. Any
+// earlier state of the subtask on this host is closed first, after its current frame (rule H4).
 func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) {
 	sl := m.slot(sub.view.ID)
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
 	if !m.isCurrent(sub) {
-		// Another attempt came while this one waited for its turn: the state is its.
+		// A newer attempt arrived while this one waited, and now owns the state.
 		return nil, ErrGone
 	}
 	if h := sl.h; h != nil && !sub.view.CheckpointsEnabled && h.origin == sub.view.Home.Origin {
@@ -274,7 +273,7 @@ func (m *States) all() []*State {
 	m.mu.Unlock()
 	var out []*State
 	for _, sl := range slots {
-		// One that is being opened or closed is looked at next time.
+		// A state that is being opened or closed is checked next time.
 		if sl.mu.TryLock() {
 			if sl.h != nil {
 				out = append(out, sl.h)
@@ -285,8 +284,8 @@ func (m *States) all() []*State {
 	return out
 }
 
-// find returns the state of a subtask that is here, nil if it is not, or is being
-// opened or closed: that may take as long as the checkpoint storage is away.
+// find returns a subtask's state on this node, or nil. It also returns nil while the state is being opened or closed, which can
+// last as long as a storage outage.
 func (m *States) find(subtask uint64) *State {
 	m.mu.Lock()
 	sl := m.bySubtask[subtask]

@@ -24,12 +24,12 @@ type Ready struct {
 	Positions         []*holdfastv1.Position
 	KeyTypes          []*holdfastv1.KeyType
 	Totals            []*holdfastv1.OperatorTotals
-	// Times are those of the checkpoint on this subtask, when it is written.
+	// Times returns the subtask's checkpoint durations, once the snapshot is written.
 	Times         func(now time.Time) *holdfastv1.SubtaskCheckpointTimes
 	OperatorState OperatorStatePart
-	// InFlight waits for what is on its way to the subtask at the cut; nil: nothing can be.
+	// InFlight waits for the subtask's in-flight records at the cut. It is nil if there can be none.
 	InFlight func(ctx context.Context) (*holdfastv1.InFlight, error)
-	// divided: lists or maps are kept by entry at the cut.
+	// divided is set if the state has lists or maps stored by entry at the cut.
 	divided bool
 }
 
@@ -95,7 +95,7 @@ func (h *State) uploadEarly(ctx context.Context, st backend.State, token uint64)
 	if !ok || h.uploadsEarly || !h.config.GetIncremental() || h.config.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return
 	}
-	if files, err := h.m.files(ctx, h.directoryID, h.subtask, h.config, token, 0); err == nil { // else after the next checkpoint
+	if files, err := h.m.files(ctx, h.directoryID, h.subtask, h.config, token, 0); err == nil { // on an error, retry after the next checkpoint
 		h.uploadsEarly = true
 		uploader.UploadEarly(files.Early())
 	}
@@ -153,8 +153,8 @@ func (h *State) base() (base *backend.Base) {
 	return base
 }
 
-// write writes a snapshot, the operator state and what is in flight, again if the storage did not answer;
-// with a base only what changed, if the job asked for that.
+// write writes a snapshot, the operator state and the in-flight records, and retries if the storage does not answer. With a base
+// and incremental checkpoints, it writes only the changes.
 func (h *State) write(ctx context.Context, config *holdfastv1.CheckpointConfig, sn backend.Snapshot, base *backend.Base, r *Ready) ([]*holdfastv1.StateHandle, error) {
 	files, err := h.m.files(ctx, h.directoryID, h.subtask, config, r.Token, r.Checkpoint)
 	if err != nil {
@@ -177,7 +177,7 @@ func (h *State) write(ctx context.Context, config *holdfastv1.CheckpointConfig, 
 		func() ([]*holdfastv1.StateHandle, error) { return jobfiles.HandleOf(r.writeInFlight(ctx, files)) })
 }
 
-// checkParts refuses parts of a state backend that would be taken for others.
+// checkParts refuses a backend's parts if they use a reserved format.
 func checkParts(handles []*holdfastv1.StateHandle) error {
 	if len(coordinator.BackendParts(handles)) == len(handles) {
 		return nil
@@ -190,7 +190,7 @@ func shares(handles []*holdfastv1.StateHandle) bool {
 	return slices.ContainsFunc(handles, func(x *holdfastv1.StateHandle) bool { return x.Shared })
 }
 
-// newBytes returns what was written for one checkpoint alone.
+// newBytes returns the bytes that were written for this checkpoint alone.
 func newBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	for _, x := range handles {
 		if !x.Shared {
@@ -221,7 +221,7 @@ func uploadError(err error) *holdfastv1.Error {
 	return coordinator.Failure(reason, "the snapshot could not be written: "+err.Error())
 }
 
-// propose puts a command into the log, again until it is answered or ctx ends.
+// propose proposes a command, and retries until it is answered or ctx ends.
 func (h *State) propose(ctx context.Context, c *internalv1.Command) *holdfastv1.Error {
 	_, _, e := h.m.node.Do(ctx, c)
 	return e
@@ -240,7 +240,7 @@ func (h *State) ack(ctx context.Context, ack *internalv1.AckCheckpoint, handles 
 		}
 	}
 	if e != nil && ctx.Err() != nil && h.counted(ack.CheckpointId) {
-		e = nil // the log was here before the answer, and ended the upload
+		e = nil // this node applied the ack before the answer arrived, which ended the upload
 	}
 	switch e.GetReason() {
 	case holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED:
@@ -293,9 +293,8 @@ func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end 
 	return h.propose(ctx, &internalv1.Command{Command: &internalv1.Command_Finish{Finish: f}})
 }
 
-// writeLast writes what a subtask leaves, for as long as the storage does not answer: what
-// it has done is done, and another attempt could only wait too. It is whole, since a
-// checkpoint that others complete meanwhile could subsume a base.
+// writeLast writes a subtask's final state. It retries as long as the storage does not answer, since a new attempt could only wait
+// too. The snapshot is a full one, because a checkpoint that completes meanwhile could subsume a base.
 func (h *State) writeLast(ctx context.Context, sn backend.Snapshot, token uint64, state OperatorStatePart) ([]*holdfastv1.StateHandle, error) {
 	for {
 		handles, err := h.write(ctx, h.config, sn, nil, &Ready{Token: token, OperatorState: state, divided: h.Entries.Any()})

@@ -17,7 +17,7 @@ const (
 	jobBytes, nodeBytes = 128 << 10, 16 << 20
 	// entryBytes is about the memory that a line or a sample takes besides its encoding.
 	entryBytes = 160
-	// keptSamples is how many late records of an operator are kept, and how many failed ones.
+	// keptSamples is how many late records, and how many failed records, are kept for each operator.
 	keptSamples = 10
 )
 

@@ -23,7 +23,8 @@ const (
 	// strangerPause is how long a connection without a known caller then waits before it is closed. Fetching the keys of an OIDC
 	// issuer takes less.
 	strangerPause = 20 * time.Second
-	// knownPause is how long the connection of a known caller waits before it reads on. Its other streams wait as long.
+	// knownPause is how long the connection of a known caller waits before it continues reading. Its other streams wait just as
+	// long.
 	knownPause = 250 * time.Millisecond
 )
 
@@ -134,7 +135,8 @@ func (c *conn) pause() error {
 	return nil
 }
 
-// Write implements net.Conn. gRPC goes on buffering a call that has ended until it has written its status, so the call counts until then.
+// Write implements net.Conn. gRPC keeps buffering a call that has ended until it has written its status, so the call counts until
+// then.
 func (c *conn) Write(b []byte) (int, error) {
 	c.forget((*arrival).ended)
 	return c.Conn.Write(b)
@@ -168,7 +170,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// arrival is a call on a throttled connection. A call on another connection has a nil one, which may be identified and decided.
+// arrival is a call on a throttled connection. Calls on other connections have a nil arrival, whose methods are safe to call.
 type arrival struct {
 	conn *conn
 	call context.Context

@@ -29,7 +29,7 @@ const (
 	waitLimit = 20 * time.Second
 	// readLimit bounds how long a message may take to arrive, so that a slow sender cannot keep its room.
 	readLimit = 2 * time.Minute
-	// largeHeap is the heap from which on the bounds no longer grow.
+	// largeHeap is the heap size beyond which the limits stop growing.
 	largeHeap = 2 << 30
 )
 
@@ -69,7 +69,8 @@ func (p fixedPool) TryTake(n int64) (release func(), ok bool) {
 	return func() { p.Release(n) }, p.TryAcquire(n)
 }
 
-// budgetPool is the part of a node's budget that requests share. One that is larger than all of it waits until it is alone.
+// budgetPool is the part of a node's budget that requests share. A request that is larger than the whole pool waits until it is
+// alone.
 type budgetPool struct {
 	memory *budget.Budget
 	room   *semaphore.Weighted

@@ -9,7 +9,7 @@ type jsonScan struct {
 	// objectBytes is what one object takes.
 	objectBytes int64
 
-	// begun is set by the first byte that is no white space, complete by the last bracket.
+	// begun is set by the first byte that is not white space, and complete by the last bracket.
 	begun, complete   bool
 	inString, escaped bool
 	depth             int

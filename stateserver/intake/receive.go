@@ -128,7 +128,7 @@ func (r *receiver) next(m proto.Message) error {
 	return r.decode(b, m)
 }
 
-// body takes room for a message and reads it. A new call does not wait for room, because gRPC goes on buffering its bytes meanwhile.
+// body takes room for a message and reads it. A new call does not wait for room, because gRPC keeps buffering its bytes meanwhile.
 // An upload may wait, since the number of uploads is bounded, and so may the stream of a worker that has been accepted.
 func (r *receiver) body(size int, compressed bool) (mem.BufferSlice, error) {
 	room := size
@@ -248,7 +248,8 @@ func tooLarge(m proto.Message, size string, limit int) error {
 	return failure.Status(failure.TooLarge(fmt.Sprintf("a message %s has %s bytes, at most %d are allowed; send several", name, size, limit)))
 }
 
-// garbage returns the error for bytes that are no message. It has a reason: clients take an error of gRPC for a broken stream, and try again.
+// garbage returns the error for bytes that are not a valid message. The error has a reason, because clients take a plain gRPC error
+// for a broken stream, and retry.
 func (r *receiver) garbage(m proto.Message, size int) error {
 	e := failure.Violation("3.7", fmt.Sprintf("the %d bytes are not a valid %s; the client was generated from another proto file, or a proxy has changed the request",
 		size, m.ProtoReflect().Descriptor().Name()))

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
-// What the parts of a decoded message take in Go, in bytes, beside their content. A list grows in steps, so the place of an element
-// in its list counts twice.
+// The memory that the parts of a decoded message take in Go, in bytes, in addition to their content. A list grows in steps, so an
+// element's slot in its list counts twice.
 const (
 	pointerBytes  = 2 * 8
 	textBytes     = 2 * 24
@@ -31,7 +31,7 @@ type fieldShape struct {
 	each int64
 	// packed is set for a list of numbers, whose elements may all be in one occurrence.
 	packed bool
-	// message is nil for a field that is no message.
+	// message is nil for a field that is not a message.
 	message *shape
 }
 
@@ -80,7 +80,7 @@ func newShape(d protoreflect.MessageDescriptor, seen map[protoreflect.MessageDes
 }
 
 // decodedBytes estimates the memory that a message in the wire format takes once it is decoded, without allocating any. It returns
-// false if the bytes are no message, or are nested too deeply.
+// false if the bytes are not a valid message, or are nested too deeply.
 func (s *shape) decodedBytes(b []byte, depth int) (total int64, ok bool) {
 	if depth > maxDepth {
 		return 0, false

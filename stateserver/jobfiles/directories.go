@@ -23,8 +23,8 @@ type Directories struct {
 	opened map[string]*directory
 }
 
-// directory is one directory. Who comes while it is being opened waits for that one, and
-// nobody for another: a server that is away may take its time.
+// directory is one shared directory. Callers wait while their own directory is being opened, but never for another one, whose
+// server may be slow or down.
 type directory struct {
 	opened chan struct{}
 	st     storage.Storage
@@ -65,7 +65,7 @@ func (s *Directories) Get(ctx context.Context, url string) (storage.Storage, err
 	}
 }
 
-// connect opens a directory for all who wait for it; one that failed is forgotten.
+// connect opens a directory for all callers that wait for it. A failed directory is forgotten, so that the next caller retries.
 func (s *Directories) connect(ctx context.Context, url string, o *directory) {
 	o.st, o.err = s.Registry.Open(ctx, url)
 	s.mu.Lock()
@@ -156,8 +156,7 @@ func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) boo
 
 var errHidden = errors.New("the file is missing although it was just written: another file system was mounted there meanwhile")
 
-// visible returns an error if a file that was committed is not to be seen any more: what the
-// path of a mount names may change at any time.
+// visible returns an error if a committed file is no longer visible, because a mount may change at any time.
 func (f *Files) visible(ctx context.Context, name string) error {
 	if !strings.HasPrefix(f.s.URL(), "file:") {
 		return nil
@@ -169,7 +168,7 @@ func (f *Files) visible(ctx context.Context, name string) error {
 	return &storage.Error{Op: "write", URL: storage.JoinURL(f.s.URL(), name), Kind: storage.ErrUnavailable, Err: errHidden}
 }
 
-// committed looks whether the first file of a checkpoint is to be seen beside the newest.
+// committed checks that the first file of a checkpoint is still visible after the newest one was committed.
 func (f *Files) committed(ctx context.Context, name string) error {
 	f.mu.Lock()
 	first := f.first
@@ -259,4 +258,4 @@ func (w *handleWriter) Commit() (*holdfastv1.StateHandle, error) {
 }
 
 // Abort implements [backend.Writer].
-func (w *handleWriter) Abort() { _ = w.w.Abort() } // what is left is collected by age
+func (w *handleWriter) Abort() { _ = w.w.Abort() } // leftovers are collected as orphans

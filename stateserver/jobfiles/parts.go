@@ -7,11 +7,10 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 )
 
-// partBytes is what the handles of one command may take; positions and the rest of
-// an ack have room beside them.
+// partBytes limits the size of the handles in one command, leaving room for positions and the rest of an ack.
 const partBytes = raftstore.MaxPayload / 2
 
-// handleOverheadBytes is more than the tag and length of a handle in its list take.
+// handleOverheadBytes is an upper bound on the tag and length that a handle takes in its list.
 const handleOverheadBytes = 8
 
 // SplitHandles divides handles among as many commands as they need, at least one. Inline bytes that do not fit continue in the next command.

@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// The files of a try are in a directory of their own, so that those of a node that was
-// killed are found without looking through all jobs. They count as left at an age that
-// no two clocks differ by.
+// Probe files have a directory of their own, so that those left by a killed node can be found without searching all jobs. They
+// count as abandoned at an age that exceeds any clock skew.
 const (
 	ProbesDir = "probes"
 	probeAge  = time.Hour
@@ -19,7 +18,7 @@ const (
 func DeleteProbes(ctx context.Context, dir storage.Storage, now time.Time) error {
 	before := now.Add(-probeAge)
 	probes := storage.Sub(dir, ProbesDir)
-	shared := false // with somebody else's files
+	shared := false // whether the directory also has other files
 	for info, err := range probes.List(ctx, "") {
 		switch {
 		case err != nil:

@@ -15,12 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// uploadPatience is how long something is written again while the storage does not
-// answer, before its checkpoint is given up with the reason.
+// uploadPatience is how long a write is retried while the storage does not answer, before its checkpoint is aborted.
 const uploadPatience = 15 * time.Second
 
-// upload is what an attempt has for a checkpoint, on its way to the storage and into an
-// ack.
+// upload is an attempt's data for a checkpoint, while it is being written to the storage and acked.
 type upload struct {
 	checkpoint uint64
 	cancel     context.CancelFunc
@@ -29,7 +27,7 @@ type upload struct {
 	meter      *storage.Meter
 }
 
-// giveUp cancels it. The caller holds mu.
+// giveUp cancels the upload. The caller holds mu.
 func (u *upload) giveUp() {
 	u.cancel()
 	if u.givenUp.IsZero() {
@@ -90,9 +88,8 @@ func (p *Uploads) End() {
 	}
 }
 
-// endPatience is how long records may wait in all for an upload that was given up:
-// storages return at once then, and what a state backend does beside them is its own
-// affair.
+// endPatience is the total time that records may wait for a cancelled upload to end. Storages return at once when cancelled, but a
+// state backend's own work may take longer.
 const endPatience = time.Second
 
 // EndSoon cancels the current upload, but waits only briefly because records are waiting too. It returns false if the upload is still running;
@@ -114,7 +111,7 @@ func (p *Uploads) EndSoon() bool {
 	}
 }
 
-// giveUp gives up the upload that is under way, nil for none.
+// giveUp cancels and returns the current upload, or returns nil if there is none.
 func (p *Uploads) giveUp() *upload {
 	p.mu.Lock()
 	defer p.mu.Unlock()

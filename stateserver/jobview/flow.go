@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask counts as back-pressured or busy from these milliseconds a second on. The first limit is Flink's.
+// A subtask counts as back-pressured, or as busy, from this many milliseconds per second. The first limit is Flink's.
 const (
 	BackpressuredMs = 100
 	BusyMs          = 500

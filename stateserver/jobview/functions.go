@@ -36,7 +36,7 @@ func Functions(subtasks []*holdfastv1.SubtaskDescription) (all []Function) {
 	return all
 }
 
-// slowMs is the time in each second from which a function counts as slow.
+// slowMs is the time per second from which a function counts as slow.
 const slowMs = 500
 
 // SlowFunction returns the function that takes at least half of a subtask's time, or nil. Of several it returns the slowest.

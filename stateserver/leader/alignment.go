@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// align takes how far the sources of a host have come that are in alignment groups, and says for each how far the slowest of its group
-// has. Nothing of it is in the log: the next leader knows it with the next reports. The caller holds mu.
+// align records the event times of a host's sources in alignment groups, and returns for each the time of the slowest source in its
+// group. None of this is in the log; the next leader learns it from the next reports. The caller holds mu.
 func (l *Leadership) align(r *internalv1.ReportStreamsRequest) (slowest []*internalv1.SlowestSource) {
 	groupOf := func(s *internalv1.OperatorStream) watermark.Group {
 		return watermark.Group{JobID: s.JobId, Name: s.Alignment.Group}

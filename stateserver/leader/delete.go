@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// deletionBatch is how many files one entry takes off the list.
+// deletionBatch is how many deleted files one log entry confirms.
 const deletionBatch = 256
 
-// delete deletes what entries have decided, and says so.
+// delete deletes the files that the log lists for deletion, and records that.
 func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Deletion) error {
 	if !d.All {
 		if err := x.seesNewest(ctx, d.JobID, d.Directory, d.DirectoryID); err != nil {
@@ -37,8 +37,8 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 	return errors.Join(errs...)
 }
 
-// seesNewest returns an error if this node does not see the newest checkpoint of a job. One that
-// a host without its mount has written replaces nothing: what is older must stay.
+// seesNewest returns an error if this node cannot see a job's newest checkpoint. A checkpoint that a host wrote without its mount
+// cannot replace older ones, so those must stay.
 func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID string) error {
 	newest := func() (files []string) {
 		x.node.Read(func(view *coordinator.View, _ *keyed.Store) { files = view.NewestFiles(job) })
@@ -101,9 +101,8 @@ func (x *Exporter) deleteNamed(ctx context.Context, d coordinator.Deletion) erro
 	return nil
 }
 
-// deleteJob deletes the directory of a job that has ended. An upload of a host that
-// has not heard of the end may land after that: it is deleted again until nothing has
-// come for the time that a checkpoint may take.
+// deleteJob deletes the directory of an ended job. A host that does not know of the end yet may still upload files, so the deletion
+// is repeated until no file has appeared for one checkpoint timeout.
 func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.Deletion) error {
 	dir, err := x.directories.Get(ctx, d.Directory)
 	if err != nil {

@@ -1,3 +1,3 @@
-// Package leader has the duties of the node that leads: the loop around the coordinator's driver, and the exporter,
-// which writes and deletes files of checkpoints and savepoints as the log has decided.
+// Package leader implements the duties of the leading node: the loop around the coordinator's driver, and the exporter, which
+// writes and deletes the files of checkpoints and savepoints as the log has decided.
 package leader

@@ -15,8 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// export writes what is due and records it. ctx is that of the try, lead that of the
-// leadership.
+// export performs an export and records it. ctx covers this try, and lead covers the leadership.
 func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinator.Export) error {
 	began := time.Now()
 	var snap *coordinator.Snapshot
@@ -31,7 +30,7 @@ func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinato
 	return x.exported(ctx, t, e, path, err, began)
 }
 
-// exported records what came of an export. The error is why it is to be tried again.
+// exported records the result of an export. It returns an error if the export must be retried.
 func (x *Exporter) exported(ctx context.Context, t *exportTask, e coordinator.Export, path string, err error, began time.Time) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -75,8 +74,8 @@ func exportError(e coordinator.Export, err error) *holdfastv1.Error {
 		fmt.Sprintf("checkpoint %d is complete, but its savepoint could not be written: %s", e.CheckpointID, err), "checkpoint", fmt.Sprint(e.CheckpointID))
 }
 
-// writeCheckpoint writes the manifest of a checkpoint, and for memory its state, into
-// the directory of the checkpoint.
+// writeCheckpoint writes the manifest of a checkpoint into the checkpoint's directory. For the memory backend it also writes the
+// state.
 func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapshot) (url string, err error) {
 	c := snap.Spec.Checkpoint
 	dir, err := x.directories.Get(ctx, c.Directory)
@@ -89,7 +88,7 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 	}
 	url = storage.JoinURL(to.Files.URL(), to.Dir)
 	if len(snap.Sinks) > 0 && !snap.Moved {
-		// Who has begun from it knows it by its hash, and by now more may be published.
+		// Never rewrite a complete manifest: restored jobs know it by its hash, and more output may have been published since.
 		if whole, err := snapshots.Whole(ctx, to, snap); whole || err != nil {
 			return url, err
 		}
@@ -100,7 +99,7 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 	return url, x.writeNative(ctx, to, snap)
 }
 
-// writeNative writes the manifest of what hosts have written.
+// writeNative writes the manifest for the files that hosts have written.
 func (x *Exporter) writeNative(ctx context.Context, to snapshots.Target, snap *coordinator.Snapshot) error {
 	if err := seen(ctx, to.Files, coordinator.WrittenFiles(snap.Checkpoint)); err != nil {
 		return err
@@ -108,8 +107,8 @@ func (x *Exporter) writeNative(ctx context.Context, to snapshots.Target, snap *c
 	return snapshots.WriteNative(ctx, to, snap, x.source(snap))
 }
 
-// seen reports whether this node sees what hosts have written. It is worth a look where a
-// directory may be another one on each node.
+// seen checks that this node can see the files that hosts have written. That matters for directories that may differ from node to
+// node.
 func seen(ctx context.Context, s storage.Storage, files []string) error {
 	if !strings.HasPrefix(s.URL(), "file:") {
 		return nil

@@ -19,17 +19,15 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// The exporter does, while this node leads, what entries have decided about files:
-// it writes the manifests of checkpoints and savepoints, and deletes what nothing
-// needs any more. It keeps nothing: a new leader reads the same from its state and
-// does what is left. All of it may be done twice.
+// While this node leads, the exporter carries out the log's decisions about files. It writes the manifests of checkpoints and
+// savepoints, and deletes files that are no longer needed. It keeps no state: a new leader reads the remaining work from the log.
+// Every task is safe to repeat.
 
 const (
-	// exportTick is how often the exporter looks at what is due, and exportTickMax how often where that takes long: it
-	// looks at every job. Without any task it waits for a change of a job, for at most exportTickMax.
+	// exportTick is how often the exporter looks for work. It slows down to exportTickMax if looking at every job takes long.
+	// Without any task, it waits for a change of a job, for at most exportTickMax.
 	exportTick, exportTickMax = 50 * time.Millisecond, 500 * time.Millisecond
-	// maxExportTasks is how much is written or deleted at a time on one server: one that is
-	// silent holds up nothing elsewhere.
+	// maxExportTasks limits the concurrent tasks for each storage server, so that a silent server delays no other.
 	maxExportTasks = 8
 	// The first and the longest pause between two tries.
 	exportRetryFirst = 500 * time.Millisecond
@@ -39,7 +37,7 @@ const (
 // Node is the part of a node that the exporter depends on.
 type Node interface {
 	ClusterID() string
-	// Read is of what the log has made here so far.
+	// Read concerns the state that this node has applied so far.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
 	Now() time.Time
@@ -60,10 +58,10 @@ type Exporter struct {
 	// answer.
 	patience time.Duration
 
-	// Of the present leadership:
+	// These fields belong to the current leadership.
 	tasks map[taskKey]*exportTask
 	term  uint64
-	// underWay are the tasks with a try, and waiting those that found no room at their server.
+	// underWay holds the tasks that are running. waiting holds those that wait for a free place at their server.
 	underWay map[taskKey]*exportTask
 	waiting  []waitingTask
 	// inherited are the savepoints that earlier leaders may have begun.
@@ -72,7 +70,7 @@ type Exporter struct {
 	done chan taskKey
 }
 
-// taskKey names one thing to do.
+// taskKey identifies a task.
 type taskKey struct {
 	kind       taskKind
 	job        string
@@ -97,21 +95,21 @@ const (
 	deleteTopics    taskKind = "topics"
 )
 
-// exportTask is something that is to be done until it is not listed any more.
+// exportTask is a task that is retried until the log no longer lists it.
 type exportTask struct {
-	cancel  context.CancelFunc // of the try under way; nil: there is none
+	cancel  context.CancelFunc // cancels the running try; nil if there is none
 	server  string             // that it works on
 	listed  bool
 	next    time.Time // no try before
 	pauses  *backoff.Backoff
-	message string // the last failure that was told
-	// of deletions: since when the directory of the job is empty, as far as seen.
+	message string // the last failure that was logged
+	// For a deletion: since when the job's directory has been seen empty.
 	empty time.Time
 	err   error // of the try that is done
 	again time.Duration
 }
 
-// waitingTask begins once another one of its server has ended.
+// waitingTask is a task that starts when another task for its server has ended.
 type waitingTask struct {
 	key taskKey
 	try func(context.Context, *exportTask) error
@@ -151,7 +149,7 @@ func (x *Exporter) Run(ctx context.Context) {
 	}
 }
 
-// lead is one leadership. It returns when no task is under way any more.
+// lead runs the exporter for one leadership. It returns once no task is running.
 func (x *Exporter) lead(ctx context.Context, term uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -180,7 +178,7 @@ func (x *Exporter) lead(ctx context.Context, term uint64) {
 	}
 }
 
-// work takes the ends of tries, and begins others in their place, until it is time to look again.
+// work handles finished tries and starts waiting tasks, until it is time to look for new work.
 func (x *Exporter) work(ctx context.Context, until <-chan time.Time) {
 	for {
 		select {
@@ -220,8 +218,8 @@ func serverOf(directory string) string {
 	return scheme + "://" + authority
 }
 
-// step begins what is due, and gives up what is not listed any more: a newer
-// checkpoint has subsumed it, or it is done.
+// step starts the tasks that are due, and cancels those that are no longer listed because they are done or their checkpoint was
+// subsumed.
 func (x *Exporter) step(ctx context.Context) {
 	var exports []coordinator.Export
 	var deletions []coordinator.Deletion
@@ -259,8 +257,8 @@ func (x *Exporter) step(ctx context.Context) {
 	}
 }
 
-// writes reports whether something is still written for a job that is not listed any
-// more: what it wrote is deleted only after it.
+// writes reports whether an export that is no longer listed is still writing files of a job. Those files may be deleted only after
+// it ends.
 func (x *Exporter) writes(job string, exports []coordinator.Export) bool {
 	for k, t := range x.underWay {
 		if k.job != job || k.kind != exportMetadata || t.cancel == nil {
@@ -295,7 +293,7 @@ func (x *Exporter) offer(ctx context.Context, k taskKey, directory string, try f
 	}
 }
 
-// beginWaiting begins the first task that waits for a server, as it was listed last.
+// beginWaiting starts the first task that waits for a server, with the most recently listed parameters.
 func (x *Exporter) beginWaiting(ctx context.Context, server string) {
 	i := slices.IndexFunc(x.waiting, func(w waitingTask) bool { return x.tasks[w.key].server == server })
 	if i < 0 {
@@ -324,8 +322,7 @@ func (x *Exporter) begin(ctx context.Context, k taskKey, try func(context.Contex
 	})
 }
 
-// finished takes the end of a try. What failed is tried again after a pause, for as
-// long as it is listed.
+// finished handles the end of a try. A failed task is retried after a pause, as long as it is listed.
 func (x *Exporter) finished(k taskKey) {
 	t := x.tasks[k]
 	t.cancel = nil

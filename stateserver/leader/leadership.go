@@ -24,9 +24,9 @@ import (
 // left, and restTick bounds them.
 const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
-// While there is always something that changed, steps take one in stepShare of the time, since each looks at every job.
-// stepPause bounds the pause between two. With hundreds of jobs it also decides how many checkpoints begin together and share
-// their writes to the log, which are most of what they cost.
+// Under constant change, steps take 1/stepShare of the time, since each one looks at every job. stepPause limits the pause between
+// two steps. With hundreds of jobs, it also decides how many checkpoints begin together and share their log writes, which are their
+// main cost.
 const (
 	stepShare = 100
 	stepPause = 6 * leadTick
@@ -41,7 +41,7 @@ type Leadership struct {
 
 	mu     sync.Mutex
 	driver *driver.Driver // nil while this node does not lead
-	term   uint64         // in which the driver leads
+	term   uint64         // the term in which the driver leads
 	groups watermark.Groups
 	wakeup chan struct{}
 	// turned gets a value when the driver starts or stops. Only the exporter reads it.
@@ -113,8 +113,7 @@ func (l *Leadership) Refused(e *holdfastv1.Error) {
 // Leads reports whether the driver runs, which it does once this node has applied everything that earlier leaders committed.
 func (l *Leadership) Leads() bool { return l.leadsIn() != 0 }
 
-// leadsIn returns the term in which this node leads, as leads tells it, 0 if it does not.
-// No other node ever leads in that term.
+// leadsIn returns the term in which this node leads, in the sense of Leads, or 0. No other node ever leads in that term.
 func (l *Leadership) leadsIn() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -198,20 +197,20 @@ func (l *Leadership) Run(ctx context.Context) {
 func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	term := l.store.Term()
 	if err := l.store.Barrier(ctx); err != nil || l.store.Term() != term {
-		return // of the same term before and after it, the barrier proves that it is this node's
+		return // the barrier proves leadership only if the term is the same before and after it
 	}
 	l.setDriver(driver.New(l.cfg, l.now()), term)
 	defer l.setDriver(nil, 0)
 	l.log.Info("leading", "term", term)
 	events, stop := l.store.Watch("")
 	defer stop()
-	var next time.Time     // not before it a step begins
-	var last time.Duration // that the step before took
+	var next time.Time     // the earliest time for the next step
+	var last time.Duration // the duration of the previous step
 	for l.store.IsLeader() {
 		time.Sleep(time.Until(next))
 		began := time.Now()
 		cmds, pause := l.step()
-		// One step that had to wait for a processor says nothing of how many jobs there are.
+		// A single step that had to wait for a processor says nothing about the number of jobs.
 		took := time.Since(began)
 		next, last = began.Add(min(stepShare*min(took, last), stepPause)), took
 		if len(cmds) > 0 {
@@ -275,12 +274,12 @@ func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
 // clients keep their room in the queue in front of it (raftstore.Config.MaxPending).
 const maxTogether = 1024
 
-// propose proposes the commands of one step together, in their order, and waits for what became of
-// each. It counts those that the machine took; false if this leadership is over.
+// propose proposes the commands of one step together, in order, and waits for their results. It returns how many the machine
+// accepted, and false if this leadership has ended.
 //
-// No command of a step needs another one of it to be applied: all are made of one state, and the
-// machine judges each by what it names (DESIGN.md, "The leader's commands"). One that was refused was
-// overtaken by another entry, or found no room: the next step sees what is so now.
+// No command of a step depends on another: all derive from the same state, and the machine validates each by itself (DESIGN.md,
+// "The leader's commands"). A refused command was overtaken by another entry or found no room, and the next step sees the new
+// state.
 func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (applied int, ok bool) {
 	for together := range slices.Chunk(cmds, maxTogether) {
 		pending := make([]raftstore.Pending, len(together))
@@ -307,8 +306,8 @@ func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (a
 	return applied, true
 }
 
-// outcome waits for what became of a command, and reports whether the machine took it. An error says that
-// this leadership is over.
+// outcome waits for the result of a command, and reports whether the machine accepted it. An error means that this leadership has
+// ended.
 func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p raftstore.Pending) (bool, error) {
 	r, _, err := p.Wait(ctx)
 	if errors.Is(err, raftstore.ErrOverloaded) || errors.Is(err, raftstore.ErrCommandTooLarge) {
@@ -330,7 +329,7 @@ func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p rafts
 	return true, nil
 }
 
-// tell logs what a person looks for afterwards: who was given up, and why.
+// tell logs the events that users look for afterwards: which subtasks and nodes were declared lost, and why.
 func (l *Leadership) tell(c *internalv1.Command) {
 	switch {
 	case c.GetLoseSubtask() != nil:

@@ -2,7 +2,7 @@ package leader
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// exportMetrics are what the exporter counts, on the node that leads.
+// exportMetrics holds the exporter's metrics, which count only on the leader.
 type exportMetrics struct {
 	seconds  *prometheus.HistogramVec
 	failures *prometheus.CounterVec

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// How often the directory of a job is looked through: the first after a leader began,
-// and at these bounds half the time that a checkpoint may take. Where a job has ended
-// and nothing is young any more, nothing comes but what was stopped for long.
+// How often a job's directory is searched for orphans: once soon after a leader starts, and then every half checkpoint timeout,
+// within these limits. An ended job without recent files is searched rarely, because only a long-paused host could still add a
+// file.
 const (
 	collectLeast = time.Second
 	collectMost  = 10 * time.Minute
@@ -25,9 +25,8 @@ const (
 // orphanBatch is how many files are asked about at a time.
 const orphanBatch = 1024
 
-// collect deletes files of a job that no checkpoint names and none will (rules C9
-// and C10): of uploads that were given up, or that landed after a deletion. Age only
-// spares those that are about to fail.
+// collect deletes the files of a job that no checkpoint names or will name (rules C9 and C10). They come from cancelled uploads, or
+// from uploads that finished after a deletion. The minimum age only spares uploads that are about to fail.
 func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.JobDirectory) error {
 	age := time.Duration(d.TimeoutMs) * time.Millisecond
 	t.again = min(max(age/2, collectLeast), collectMost)
@@ -43,7 +42,7 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 	}
 	named, err := namedByKept(ctx, s, d)
 	if errors.Is(err, storage.ErrNotFound) {
-		t.again = collectEnded // a person has deleted the checkpoint, or this is another directory
+		t.again = collectEnded // the user has deleted the checkpoint, or this is another directory
 		return nil
 	}
 	if err != nil {
@@ -97,10 +96,9 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 	return jobfiles.DeleteProbes(ctx, dir, x.node.Now())
 }
 
-// unfinishedBefore returns when an unfinished file of a job that runs must have been written to
-// be nobody's any more. before says so by the clock of this node; one that is ahead would
-// take uploads away from those who write them. The newest file tells how late it was at
-// the storage, at least.
+// unfinishedBefore returns the time before which an unfinished file of a running job counts as abandoned. before is that time by
+// this node's clock, which may be ahead and would then delete active uploads. The newest file gives a lower bound on the storage's
+// own clock.
 func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	if there := newest.Add(-age); there.Before(before) {
 		return there
@@ -108,8 +106,8 @@ func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	return before
 }
 
-// namedByKept returns what the manifests of the checkpoints name that a job which has ended
-// keeps. All must be read, or nothing of the job is an orphan.
+// namedByKept returns the files that the manifests of an ended job's retained checkpoints name. Unless all manifests can be read,
+// none of the job's files counts as an orphan.
 func namedByKept(ctx context.Context, s storage.Storage, d coordinator.JobDirectory) (map[string]bool, error) {
 	named := map[string]bool{}
 	for _, n := range d.Kept {

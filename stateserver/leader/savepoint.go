@@ -13,19 +13,17 @@ import (
 )
 
 const (
-	// exportPatience is how long a savepoint is tried again while the storage does not
-	// answer, before it has failed. A checkpoint's own export is tried for ever.
+	// exportPatience is how long a savepoint is retried while the storage does not answer, before it fails. A checkpoint's own
+	// export is retried forever.
 	exportPatience = 30 * time.Second
-	// tidyTime bounds the deletion of what is not the savepoint.
+	// tidyTime is the timeout for deleting the leftovers of a savepoint.
 	tidyTime = 10 * time.Second
-	// tidyTerms is how many terms back a leader looks for what others have begun of a
-	// savepoint that it writes.
+	// tidyTerms is how many earlier terms a leader checks for incomplete copies of a savepoint that it writes.
 	tidyTerms = 8
 )
 
-// exportSavepoint writes a savepoint and records it. Behind that, and for as long as
-// this node leads, it deletes what is not the savepoint; lead outlasts ctx, which ends
-// when the savepoint is recorded.
+// exportSavepoint writes a savepoint and records it. It then deletes leftovers for as long as this node leads. lead outlasts ctx,
+// which ends when the savepoint is recorded.
 func (x *Exporter) exportSavepoint(ctx, lead context.Context, t *exportTask, e coordinator.Export, snap *coordinator.Snapshot) error {
 	defer x.tidySavepoint(lead, snap, x.inherited[exportKey(e)])
 	began := time.Now()
@@ -61,9 +59,8 @@ func (x *Exporter) writeSavepoint(ctx context.Context, snap *coordinator.Snapsho
 	return sp.Write(ctx, x.source(snap))
 }
 
-// tidySavepoint deletes what is not the savepoint, once the log says what is: if it has
-// failed, or another leader's is recorded, what this one wrote; and what others began
-// before it. Nothing is deleted by a node that does not lead any more.
+// tidySavepoint deletes the leftovers of a savepoint once the log has its result. These are the copies that earlier leaders began,
+// and this leader's own copy if the savepoint failed or another leader's was recorded. A node that no longer leads deletes nothing.
 func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapshot, inherited bool) {
 	var o snapshots.Outcome
 	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {

@@ -2,12 +2,11 @@ package link
 
 import "time"
 
-// steadyClock is the time that this node writes into the log. It reads the wall
-// clock once, when the node starts, and continues by the monotonic clock: a wall
-// clock that is set while the node runs changes nothing that is decided by these
-// times (backoff, failures an interval), and no time runs backwards.
+// steadyClock provides the time that this node writes into the log. It reads the wall clock once at the start, and then follows the
+// monotonic clock. Setting the wall clock therefore affects no decision based on these times (restart delays, failure rates), and
+// time never runs backwards.
 //
-// The price: what people are shown is as wrong as the wall clock was at the start.
+// The price is that displayed times are as wrong as the wall clock was at the start.
 type steadyClock struct {
 	wall  time.Time
 	since time.Time // with a monotonic reading
@@ -20,5 +19,5 @@ func newSteadyClock(wall func() time.Time) steadyClock {
 	return steadyClock{wall: wall().Round(0), since: time.Now()}
 }
 
-// now is comparable with other times of the same clock alone.
+// now returns the current time, which is comparable only with other times of the same clock.
 func (c steadyClock) now() time.Time { return c.wall.Add(time.Since(c.since)) }

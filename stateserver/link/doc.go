@@ -1,3 +1,3 @@
-// Package link ties a node to the others: the way of its commands to whoever leads, the calls that only the leader
-// answers, the connections between nodes, and the time that goes into the log.
+// Package link connects a node to the others. It forwards commands and leader-only calls to the leader, keeps the connections
+// between nodes, and provides the time that goes into the log.
 package link

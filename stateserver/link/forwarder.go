@@ -16,8 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// retryDelay is how long a proposal that was not applied waits before it goes
-// again.
+// retryDelay is how long a proposal that was not applied waits before it is resent.
 const retryDelay = 20 * time.Millisecond
 
 // Answer is the outcome of a proposal: its result and log index, or the reason why no result is known.
@@ -35,7 +34,7 @@ type proposal struct {
 	stop    func() bool // ends the watch on its context
 	// sent reports whether it was sent at all.
 	sent bool
-	// sentOn is the link it was last sent on; nil: it must be sent.
+	// sentOn is the link on which the proposal was last sent, or nil if it must be sent.
 	sentOn link
 }
 
@@ -43,29 +42,28 @@ type proposal struct {
 // forwarder.settle.
 type link interface {
 	send(id uint64, command []byte) error
-	// broken is closed when nothing more will come of the link.
+	// broken is closed when the link will deliver no more answers.
 	broken() <-chan struct{}
 	close()
 }
 
-// forwarder puts commands before the leader, whoever that is, until each is
-// answered. Proposals keep their order: after a change of the leader all that
-// are open go again, oldest first. Every command is judged by the log (by seq,
-// token, id or content), so sending one twice does no harm.
+// forwarder sends commands to the current leader until each is answered. Proposals keep their order: after a change of leader, all
+// open ones are resent, oldest first. The log deduplicates every command by seq, token, id or content, so sending one twice does no
+// harm.
 type forwarder struct {
-	// open makes a link to the leader; nil while there is none.
+	// open creates a link to the leader, or returns nil while there is none.
 	open func(settle func(id uint64, a Answer)) (leader string, l link)
 	// leader names the current leader, empty if unknown.
 	leader func() string
 	// changes wakes up at changes of the leader.
 	changes <-chan struct{}
-	// resent counts proposals that are sent again; nil: nobody asks.
+	// resent counts the proposals that are resent. It may be nil.
 	resent prometheus.Counter
 
 	mu    sync.Mutex
 	next  uint64
 	order *list.List // of *proposal
-	// unsent is the first of order that may have to be sent; nil: none has.
+	// unsent is the first element of order that may need sending, or nil.
 	unsent *list.Element
 	byID   map[uint64]*list.Element
 	wakeup chan struct{}
@@ -87,7 +85,7 @@ func (f *forwarder) submit(ctx context.Context, command []byte, done func(Answer
 
 func (f *forwarder) submitUpTo(ctx context.Context, limit int, command []byte, done func(Answer)) {
 	if len(command) > limit {
-		// It would block what comes after it for ever. The caller may hold locks.
+		// An oversized command would block all later ones forever. Use a goroutine, because the caller may hold locks.
 		go done(Answer{Err: failure.FromStore(raftstore.ErrCommandTooLarge)})
 		return
 	}
@@ -139,8 +137,7 @@ func (f *forwarder) wake() {
 	}
 }
 
-// settle takes an answer. One that says "not applied, send again" puts the
-// proposal back; any other ends it.
+// settle handles an answer. An answer that says "not applied, send again" requeues the proposal; any other ends it.
 func (f *forwarder) settle(id uint64, a Answer) {
 	f.mu.Lock()
 	e := f.byID[id]
@@ -174,8 +171,8 @@ func again(a Answer) bool {
 	case holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT:
 		return false // its own context ended
 	case holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED:
-		// The leader may not have applied yet what allows it; one that does not
-		// know the command never will.
+		// The leader may not yet have applied the entry that allows the command. A leader that does not know the command will never
+		// accept it.
 		return a.Err.Outcome == holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 	case holdfastv1.ErrorReason_ERROR_REASON_COMMAND_TOO_LARGE:
 		return false
@@ -200,11 +197,11 @@ func (f *forwarder) run(ctx context.Context) {
 	}
 }
 
-// serve sends what is open on one link until it breaks or another node leads.
+// serve sends the open proposals on one link, until it breaks or another node leads.
 func (f *forwarder) serve(ctx context.Context, leader string, l link) {
 	ctx, cancel := context.WithCancel(ctx)
 	var cutter sync.WaitGroup
-	defer cutter.Wait() // so that it takes no change of the leader away from the next link
+	defer cutter.Wait() // so that it cannot consume a leader change meant for the next link
 	defer cancel()
 	cutter.Go(func() {
 		defer cancel()
@@ -234,7 +231,7 @@ func (f *forwarder) cut(ctx context.Context, leader string, l link) {
 	l.close()
 }
 
-// sendOpen sends, oldest first, every proposal that is not under way on l.
+// sendOpen sends every proposal that is not in flight on l, oldest first.
 func (f *forwarder) sendOpen(l link) error {
 	f.mu.Lock()
 	var batch []*proposal
@@ -256,7 +253,7 @@ func (f *forwarder) sendOpen(l link) error {
 	return nil
 }
 
-// unsend marks everything open as not under way.
+// unsend marks all open proposals as not in flight.
 func (f *forwarder) unsend() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// agentTimeout bounds a change of the members for an agent: nobody waits until it has caught up.
+// agentTimeout is the timeout of a membership change for an agent, which does not wait for the agent to catch up.
 const agentTimeout = 10 * time.Second
 
 // Join asks the member at a peer address to take this agent into its cluster.

@@ -32,7 +32,7 @@ type waiting struct {
 	p  raftstore.Pending
 	// refused is why the command was not submitted.
 	refused *holdfastv1.Error
-	// ack: it is a subtask's part of a checkpoint.
+	// ack is set if the command is a subtask's part of a checkpoint.
 	ack bool
 }
 

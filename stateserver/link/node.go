@@ -23,8 +23,8 @@ type Config struct {
 	Clock func() time.Time
 	// Resent counts proposals that are sent again.
 	Resent prometheus.Counter
-	// Refused is called for each proposal that this node answers as the leader, with the refusal of
-	// the log, nil if it took the command.
+	// Refused is called for each proposal that this node answers as the leader, with the log's refusal, or nil if the command was
+	// accepted.
 	Refused func(e *holdfastv1.Error)
 }
 
@@ -55,7 +55,7 @@ func NewNode(ctx context.Context, store *raftstore.Store, cfg Config) *Node {
 // Forward forwards this node's proposals to the leader, until the node's context ends.
 func (n *Node) Forward() { n.fwd.run(n.ctx) }
 
-// forgetEvery is how often a node looks for connections to others that are members no more.
+// forgetEvery is how often a node looks for connections to former members.
 const forgetEvery = 5 * time.Second
 
 // ForgetStrangers closes connections to nodes that are no longer members, until the node's context ends.
@@ -193,7 +193,7 @@ func (n *Node) NotMember() *holdfastv1.Error {
 	return e
 }
 
-// Bounds that several rooms of the server keep.
+// Limits that several packages of the server share.
 const (
 	// MaxMessageBytes bounds a gRPC message in both directions.
 	MaxMessageBytes = 4 << 20

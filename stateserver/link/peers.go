@@ -57,7 +57,7 @@ func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	return c, nil
 }
 
-// forget closes the connections to nodes that are not listed: a client of gRPC never gives one up.
+// forget closes the connections to nodes that are not listed, because a gRPC client never closes one by itself.
 func (p *peers) forget(listed map[string]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

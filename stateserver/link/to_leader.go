@@ -22,23 +22,22 @@ import (
 // answers.
 const leaderWait = 30 * time.Second
 
-// tryTimeout bounds one question to one leader, which may be stopped or cut off.
+// tryTimeout is the timeout of one request to one leader, which may be paused or cut off.
 const tryTimeout = 2 * time.Second
 
-// commitTimeout bounds one that changes the log.
+// commitTimeout is the timeout of a request that changes the log.
 const commitTimeout = 10 * time.Second
 
 // memberTimeout bounds a change of the members: a new node may have to load a
 // large snapshot first.
 const memberTimeout = 10 * time.Minute
 
-// deadlineReserve is kept of a caller's deadline, so that it reads NO_LEADER and
-// not only that its time is over.
+// deadlineReserve is the part of a caller's deadline that is held back, so that the caller gets NO_LEADER instead of a bare
+// timeout.
 const deadlineReserve = 100 * time.Millisecond
 
-// leaderMethods are the calls that only the leader answers. All of them may be
-// sent again: what changes something has a request id or is judged by content.
-// The value bounds one question to one leader.
+// leaderMethods lists the calls that only the leader answers, each with its timeout for one leader. All are safe to resend, because
+// changes have a request id or are deduplicated by content.
 var leaderMethods = map[string]time.Duration{
 	holdfastv1.JobService_List_FullMethodName:               tryTimeout,
 	holdfastv1.JobService_ReadHistory_FullMethodName:        tryTimeout,
@@ -84,7 +83,7 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 		}
 		for attempt := 0; ; attempt++ {
 			if n.LeaderID() == n.ID() && n.Barrier(ctx) == nil {
-				// It may hand over in the middle: its successor answers then.
+				// The leader may hand over during the call; its successor then answers.
 				if out, err := handler(ctx, req); err == nil || !retryable(err) {
 					return done(attempt, req, out, err)
 				}
@@ -98,8 +97,8 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	}
 }
 
-// done returns the answer to a call that was asked attempt times before. A member that
-// is not there any more was removed by one of these, whose answer was lost.
+// done returns the answer to a call that has been tried attempt times before. If a member to be removed is already gone, an earlier
+// try removed it and its answer was lost.
 func done(attempt int, req, out any, err error) (any, error) {
 	r, removes := req.(*holdfastv1.RemoveNodeRequest)
 	if removes && attempt > 0 && status.Code(err) == codes.NotFound {
@@ -127,9 +126,8 @@ func (n *Node) askOnce(ctx context.Context, method string, in, out proto.Message
 	return err
 }
 
-// whileLeads calls cancel a while after another node took over: one that was
-// stopped or cut off does not answer, and its successor does. One that handed
-// over still does. The function it returns ends that.
+// whileLeads calls cancel shortly after another node has taken over. A paused or cut-off leader never answers, whereas one that has
+// handed over still does. The returned function ends the watch.
 func (n *Node) whileLeads(leader string, cancel func()) (stop func()) {
 	done := make(chan struct{})
 	go func() {

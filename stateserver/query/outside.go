@@ -49,7 +49,7 @@ func (r *Reader) openOutside(ctx context.Context, uid, name string) error {
 	return nil
 }
 
-// readOutside walks through the range of key groups that a request needs.
+// readOutside scans the range of key groups that a request needs.
 func (r *Reader) readOutside(ctx context.Context, st coordinator.SubtaskRange, q *internalv1.ReadStateRequest) (*internalv1.ReadStateResponse, error) {
 	start, end := max(st.Start, q.Page.GetKeyGroup()), st.End
 	if q.Page == nil && !r.Source.ByPartition {

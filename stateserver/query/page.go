@@ -37,7 +37,7 @@ func (p *page) fill(ctx context.Context, token string) error {
 		}
 		for done := at.KeyGroup >= st.End; !done; {
 			var rows []*internalv1.StateRow
-			// One row more shows whether there is a next page.
+			// One extra row shows whether there is a next page.
 			if rows, at, done, err = p.reader.Page(ctx, st, at, p.rowsLeft+1, max(p.bytesLeft, 1)); err != nil {
 				return err
 			}

@@ -23,7 +23,7 @@ const (
 	parallelReads = 16
 	// holderWait is how long a node that has the files of a checkpoint gets to answer.
 	holderWait = time.Second
-	// rowOverheadBytes is what a row takes in a message beside its key and value.
+	// rowOverheadBytes is the size of a row in a message without its key and value.
 	rowOverheadBytes = 16
 )
 

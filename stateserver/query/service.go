@@ -47,7 +47,7 @@ type request interface {
 	GetPageToken() string
 }
 
-// serve finds the state of a request and calls answer, perhaps several times.
+// serve finds the state of a request and calls answer, possibly several times.
 func (s *Service) serve(ctx context.Context, r request, name string, answer func(context.Context, *state) error) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -105,7 +105,7 @@ func onNewest(ctx context.Context, find func() (coordinator.QueriedState, error)
 	}
 }
 
-// checkKeyType refuses keys by which nothing could be found. Clients differ in whether they call text string, bytes or json.
+// checkKeyType refuses a key type that cannot match any key. Clients differ in whether they declare text as string, bytes or json.
 func checkKeyType(r request, has string) error {
 	isText := func(t string) bool { return t == "string" || t == "bytes" || t == "json" }
 	asked := r.GetKeyType()

@@ -22,14 +22,15 @@ import (
 // state is the state that one query reads.
 type state struct {
 	request request
-	// operator, declared and keyType are the job's.
+	// operator, declared and keyType come from the job's specification.
 	operator *holdfastv1.Operator
 	declared *holdfastv1.StateDescriptor
 	keyType  string
 	reader   Reader
 }
 
-// read returns the values of keys, or without keys a page. Values have the form of the descriptor as, which has no TTL.
+// read returns the values of the given keys, or a page if there are no keys. The values are converted to the descriptor as, which
+// has no TTL.
 func (s *state) read(ctx context.Context, as *holdfastv1.StateDescriptor, keys [][]byte, mapKey []byte) (*simplev1.QueryResponse, error) {
 	if err := s.check(as, len(keys), mapKey != nil); err != nil {
 		return nil, err
@@ -39,7 +40,7 @@ func (s *state) read(ctx context.Context, as *holdfastv1.StateDescriptor, keys [
 		restore: snapshots.NewEvolution(cmp.Or(source.Descriptor, s.declared), s.declared, source.TakenMs, now),
 		config:  raftstore.KeyedState(0, s.declared, 0), nowMs: now, present: snapshots.NewEvolution(s.declared, as, 0, 0), mapKey: mapKey,
 	}
-	s.reader.withExpired = !proto.Equal(source.Descriptor.GetTtl(), s.declared.Ttl) // the job's TTL counts, not that of its restore point
+	s.reader.withExpired = !proto.Equal(source.Descriptor.GetTtl(), s.declared.Ttl) // the job's TTL applies, not the restore point's
 	out := &simplev1.QueryResponse{CheckpointId: source.CheckpointID}
 	if len(keys) == 0 {
 		p := page{reader: &s.reader, converter: c, out: out, rowsLeft: int(cmp.Or(s.request.GetPageSize(), defaultPage)), bytesLeft: pageBytes}
@@ -84,7 +85,7 @@ func describe(d *holdfastv1.StateDescriptor) string {
 
 // converter turns stored values into those of an answer.
 type converter struct {
-	// restore converts to the job's form, and present from there to the caller's. Either is nil if the forms are equal.
+	// restore converts values to the job's form, and present converts that to the caller's. Each is nil if no conversion is needed.
 	restore, present *snapshots.Evolution
 	config           keyedstate.StateConfig
 	nowMs            int64

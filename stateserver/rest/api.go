@@ -24,7 +24,7 @@ const (
 	operationsPath = "/api/v1/operations/"
 )
 
-// ownAPI serves the routes of routes.yaml.
+// ownAPI serves the routes in routes.yaml.
 type ownAPI struct{ mux *runtime.ServeMux }
 
 func newAPI(conn grpc.ClientConnInterface) (*ownAPI, error) {

@@ -13,14 +13,14 @@ import (
 
 const (
 	jsonType = "application/json"
-	// streamType is one JSON object on each line.
+	// streamType is the media type of streams, with one JSON object per line.
 	streamType = "application/x-ndjson"
 )
 
-// maxJSONBytes bounds one message of a request. It has room for the largest that a node takes, in base64.
+// maxJSONBytes limits one message of a request. It fits the largest message that a node accepts, in base64.
 const maxJSONBytes = 8 << 20
 
-// codec is the JSON of the API: the names of the protos, and zero values written out. An unknown field is an error.
+// codec is the API's JSON encoding. It uses the field names of the protos and writes zero values. An unknown field is an error.
 type codec struct{ *runtime.JSONPb }
 
 func newCodec() codec {
@@ -30,8 +30,8 @@ func newCodec() codec {
 // StreamContentType implements [runtime.StreamContentType].
 func (codec) StreamContentType(any) string { return streamType }
 
-// NewDecoder implements [runtime.Marshaler]. The gateway passes the body of the request, which the port has made an [intake.Body]. The
-// bound is for each message, so a stream may be of any length.
+// NewDecoder implements [runtime.Marshaler]. The gateway passes the body of the request, which the port has made an [intake.Body].
+// The limit applies to each message, so a stream may be of any length.
 func (c codec) NewDecoder(r io.Reader) runtime.Decoder {
 	return runtime.DecoderFunc(func(v any) error {
 		body, isBody := r.(*intake.Body)

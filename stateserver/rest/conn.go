@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
-// checkedConn is the gateway's connection. It sees each request as a message, which generated handlers show nobody else.
+// checkedConn is the gateway's connection. It is the only place where the generated handlers expose a request as a message.
 type checkedConn struct{ grpc.ClientConnInterface }
 
 // Invoke implements [grpc.ClientConnInterface].
@@ -45,7 +45,7 @@ func (c checkedConn) NewStream(ctx context.Context, d *grpc.StreamDesc, method s
 	return answers{s}, nil
 }
 
-// answers is a stream with one request.
+// answers is a server stream, which has one request.
 type answers struct{ grpc.ClientStream }
 
 // SendMsg implements [grpc.ClientStream].
@@ -56,7 +56,7 @@ func (s answers) SendMsg(m any) error {
 	return s.ClientStream.SendMsg(m)
 }
 
-// Header returns the error of a stream that ends before its first answer, so that it looks like that of any other call.
+// Header returns the error of a stream that ends before its first answer, so that the error looks like a unary call's.
 func (s answers) Header() (metadata.MD, error) {
 	md, err := s.ClientStream.Header()
 	if md == nil && err == nil {
@@ -73,7 +73,7 @@ func withQuery(ctx context.Context, query url.Values) context.Context {
 	return context.WithValue(ctx, queryKey{}, query)
 }
 
-// checkQuery refuses a parameter that is no field of the request. The gateway ignores it, and a misspelled
+// checkQuery refuses a query parameter that is not a field of the request. The gateway would ignore it, so a misspelled
 // state.checkpoint_id would read live state.
 func checkQuery(ctx context.Context, request any) error {
 	query, _ := ctx.Value(queryKey{}).(url.Values)

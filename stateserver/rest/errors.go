@@ -35,7 +35,7 @@ func writeError(w http.ResponseWriter, err error) {
 }
 
 func writeStatus(w http.ResponseWriter, httpStatus int, st *status.Status) {
-	if st.Code() == codes.InvalidArgument && len(st.Details()) == 0 { // of the gateway, which knows no reasons
+	if st.Code() == codes.InvalidArgument && len(st.Details()) == 0 { // raised by the gateway, which sets no reason
 		st = status.Convert(failure.InvalidRequest("request", strings.ToValidUTF8(st.Message(), "?")))
 	}
 	body, err := newCodec().Marshal(st.Proto())

@@ -1,5 +1,5 @@
-// Package rest is what a node serves at rest-listen: its public services as JSON below /api/, and Flink's REST API at
-// all other paths. It is a gRPC client of its own node, which checks rights and asks the leader. See DESIGN.md.
+// Package rest serves a node's rest-listen port: the public services as JSON below /api/, and Flink's REST API at all other paths.
+// It is a gRPC client of its own node, which checks permissions and forwards to the leader. See DESIGN.md.
 package rest
 
 import (
@@ -23,11 +23,11 @@ type Node interface {
 	Local() grpc.ClientConnInterface
 	// ScreenREST returns a status unless the caller is known.
 	ScreenREST(ctx context.Context, c access.Credentials) error
-	// Gate is the room that the node has for requests.
+	// Gate limits the node's memory for requests.
 	Gate() *intake.Gate
 }
 
-// New makes the handler of the port.
+// New creates the port's handler.
 func New(node Node) (http.Handler, error) {
 	own, err := newAPI(node.Local())
 	if err != nil {
@@ -50,7 +50,7 @@ type port struct {
 	own, flink api
 }
 
-// draining drops the rest of the body before it answers with an error, so that the client gets to read the answer.
+// draining discards the rest of the request body before it sends an error, so that the client can read the response.
 type draining struct {
 	http.ResponseWriter
 	body *intake.Body
@@ -76,7 +76,7 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")
-	if flink.RefuseJAR(w, r) { // which is no JSON, and has a better reason than that
+	if flink.RefuseJAR(w, r) { // a JAR is not JSON, but deserves a more specific error
 		return
 	}
 	body := p.node.Gate().NewBody(w, r)
@@ -91,7 +91,7 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		to.Refuse(w, http.StatusUnauthorized, "the header Authorization takes a token, as in: Authorization: Bearer TOKEN")
 		return
 	}
-	if r.ContentLength != 0 { // without a body there is nothing to decode before the services judge the call
+	if r.ContentLength != 0 { // without a body, nothing is decoded before the services authorize the call
 		if err := p.node.ScreenREST(r.Context(), caller); err != nil {
 			to.Fail(w, err)
 			return
@@ -102,15 +102,16 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to.ServeHTTP(w, r)
 }
 
-// refusal returns the status and the reason of a request that no API gets; 0 if there is none. A browser shows the user's
-// certificate and reaches the user's loopback ports for any page, so nothing is taken that a page could have sent.
+// refusal returns the status and the reason for a request that must not reach an API, or 0. A browser presents the user's
+// certificate and reaches the user's loopback ports on behalf of any page, so every request that a page could have sent is refused.
 func refusal(r *http.Request) (httpStatus int, why string) {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		if u, err := url.Parse(origin); err != nil || u.Host != r.Host {
 			return http.StatusForbidden, "this API does not answer web pages of another origin"
 		}
 	}
-	// A page can send POST without asking first, but not with this type. For PUT and PATCH it must ask, and is refused.
+	// A page can send POST without a preflight request, but not with this content type. PUT and PATCH need a preflight request,
+	// which is refused.
 	if r.Method == http.MethodPost && !isJSON(r.Header.Get("Content-Type")) {
 		return http.StatusUnsupportedMediaType, "POST needs the header Content-Type: application/json, also without a body"
 	}
@@ -135,7 +136,7 @@ func isJSON(contentType string) bool {
 	return err == nil && (media == jsonType || media == streamType)
 }
 
-// credentials returns what the caller presents; false if that is nothing that a node knows.
+// credentials returns the caller's credentials, or false if they are of an unsupported kind.
 func credentials(r *http.Request) (c access.Credentials, ok bool) {
 	c.Address = r.RemoteAddr
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {

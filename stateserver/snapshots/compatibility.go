@@ -35,7 +35,7 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 			continue
 		}
 		if r.CheckDefinition(spec.Operators[i]) != nil {
-			continue // its keyed state is left behind
+			continue // its keyed state is not restored
 		}
 		restored, e := checkOperator(o, spec.Operators[i], allow, cluster)
 		if e == nil && restored {
@@ -57,7 +57,7 @@ func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
 	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }
 
-// keyTypeOf returns the type of the keys by which an operator has its state, "" if nobody knows.
+// keyTypeOf returns the key type of an operator's state, or "" if it is unknown.
 func keyTypeOf(o *holdfastv1.OperatorSnapshot) string {
 	return cmp.Or(jobspec.KeyType(o.GetOperator()), o.GetKeyType())
 }
@@ -97,7 +97,7 @@ func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Opera
 	return coordinator.CheckRestoredOperatorState(declared, operatorStateBytes(old), old.Operator.GetParallelism(), now.Parallelism)
 }
 
-// tooEarly refuses what hosts of an older build would not convert.
+// tooEarly refuses a conversion that hosts of an older build would not perform.
 func tooEarly(kind, uid, name string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
 		fmt.Sprintf("%s %q of operator %q has another type or TTL in the snapshot than in the job, which is possible only once every node "+
@@ -131,7 +131,7 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 		case now.Definition != nil && old.Operator.GetDefinition() != nil && d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS:
 			// The windows are the same, so these timers were for early results, or the other client declares them without use.
 		case d.GetName() == coordinator.WaitingForTimers && !coordinator.HasOwnTimers(now):
-			// It goes with the timers, which are checked on their own.
+			// This state belongs to the timers, which are checked separately.
 		case !allow && hasState(old):
 			return false, nonRestored(fmt.Sprintf("the snapshot has the state %q of operator %q, which the job does not declare", d.GetName(), uid), "operator_uid", uid, "state_name", d.GetName())
 		}
@@ -139,9 +139,9 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 	return restored, nil
 }
 
-// checkKeyGroups refuses what would put keys into other key groups. Where they were the partitions of the source, they
-// can be found by the hash of the key again ([Reader.EntriesFor]), but not the other way round: which partition a key is
-// in only its producers know.
+// checkKeyGroups refuses a change that would move keys to other key groups. State that was partitioned by source partition can be
+// redistributed by key hash ([Reader.EntriesFor]). The reverse is impossible, because only the producers know the partition of a
+// key.
 func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition bool, cluster uint32) *holdfastv1.Error {
 	what := ""
 	switch {
@@ -191,7 +191,7 @@ func (r *Reader) CheckFiles(ctx context.Context) error {
 	return checkFiles(ctx, r.files, r.snap.Metadata)
 }
 
-// checkFiles looks for the files of a manifest in what its paths are relative to.
+// checkFiles looks for the files of a manifest in the directory that its paths are relative to.
 func checkFiles(ctx context.Context, s storage.Storage, m *holdfastv1.CheckpointMetadata) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(2 * storage.DefaultWorkers)

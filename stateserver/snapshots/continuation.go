@@ -29,7 +29,7 @@ func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cl
 	return checkTopics(running, submitted, dropped)
 }
 
-// assumed returns what an operator may have, without the states that are dropped.
+// assumed returns the states that an operator may have, without the dropped ones.
 func assumed(o *holdfastv1.Operator, dropped []string) *holdfastv1.OperatorSnapshot {
 	o = proto.CloneOf(o)
 	o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return slices.Contains(dropped, o.Uid+"/"+d.Name) })
@@ -48,7 +48,7 @@ func assumed(o *holdfastv1.Operator, dropped []string) *holdfastv1.OperatorSnaps
 	return out
 }
 
-// wouldDrop names what a program says to leave a state behind.
+// wouldDrop adds to an error how a program can drop the state.
 func wouldDrop(e *holdfastv1.Error) *holdfastv1.Error {
 	if e.Reason != holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
 		return e
@@ -62,7 +62,7 @@ func wouldDrop(e *holdfastv1.Error) *holdfastv1.Error {
 		"operator_uid", uid, "state_name", name, "drop", state)
 }
 
-// checkTopics refuses a source that leaves topics: how far it had read them would be forgotten.
+// checkTopics refuses a source that drops topics, because its positions in them would be lost.
 func checkTopics(running, submitted *holdfastv1.JobSpec, dropped []string) *holdfastv1.Error {
 	for _, o := range running.GetOperators() {
 		i := slices.IndexFunc(submitted.GetOperators(), func(x *holdfastv1.Operator) bool { return x.Uid == o.Uid })

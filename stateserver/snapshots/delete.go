@@ -13,9 +13,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Delete deletes a checkpoint or savepoint by its directory, and returns the number of deleted files. A snapshot that is already gone is no
-// error. Files that neighbouring checkpoints share, and files that Holdfast did not write, stay. The manifest is deleted last, so an
-// interrupted deletion can be finished later; meanwhile no job can start from the snapshot, because CheckFiles finds files missing.
+// Delete deletes a checkpoint or savepoint by its directory, and returns the number of deleted files. A snapshot that is already
+// gone is not an error. Files that neighbouring checkpoints share, and files that Holdfast did not write, stay. The manifest is
+// deleted last, so an interrupted deletion can be finished later; meanwhile no job can start from the snapshot, because CheckFiles
+// finds files missing.
 func Delete(ctx context.Context, registry *storage.Registry, url string) (files int, err error) {
 	return DeleteClaimed(ctx, registry, url, nil)
 }
@@ -73,10 +74,10 @@ func deleteDir(ctx context.Context, dir storage.Storage, own func(name string) b
 	return err
 }
 
-// farFuture is behind whatever was written.
+// farFuture is later than the time of any file.
 var farFuture = time.Unix(1<<40, 0)
 
-// namedBeside returns the files that other checkpoints of the same job name.
+// namedBeside returns the files that other checkpoints of the same job refer to.
 func namedBeside(ctx context.Context, snap *metadata.Snapshot) (map[string]bool, error) {
 	named := map[string]bool{}
 	for info, err := range snap.Files.List(ctx, "") {

@@ -58,8 +58,7 @@ func (r *Reader) Describe(ctx context.Context) (*holdfastv1.SnapshotDescription,
 	return d, nil
 }
 
-// describeSink counts what of a sink is not published, and how much of it the manifest
-// has itself.
+// describeSink counts a sink's unpublished output, and how much of it is inline in the manifest.
 func describeSink(s *holdfastv1.SinkSnapshot) (d *holdfastv1.SinkDescription, inline uint64) {
 	units, records, bytes := coordinator.Backlog(s.Units)
 	d = &holdfastv1.SinkDescription{
@@ -117,7 +116,7 @@ func (r *Reader) describeOperatorStates(ctx context.Context, o *holdfastv1.Opera
 		x := &holdfastv1.SnapshotOperatorStateDescription{State: proto.CloneOf(d)}
 		out = append(out, x)
 		if err != nil {
-			continue // verify tells which file, and why
+			continue // verify reports the file and the cause
 		}
 		x.Entries, x.Bytes = proto.Uint64(0), proto.Uint64(0)
 		for _, subtask := range all {
@@ -132,8 +131,7 @@ func (r *Reader) describeOperatorStates(ctx context.Context, o *holdfastv1.Opera
 	return out, nil
 }
 
-// describeStates counts entries and bytes, if headers of the canonical format tell
-// them all.
+// describeStates counts entries and bytes, if all of them are recorded in headers of the canonical format.
 func (r *Reader) describeStates(ctx context.Context, o *holdfastv1.OperatorSnapshot) ([]*holdfastv1.SnapshotStateDescription, error) {
 	out := make([]*holdfastv1.SnapshotStateDescription, 0, len(o.Operator.GetStates()))
 	byName := map[string]*holdfastv1.SnapshotStateDescription{}
@@ -154,7 +152,7 @@ func (r *Reader) describeStates(ctx context.Context, o *holdfastv1.OperatorSnaps
 				case ctx.Err() != nil:
 					return nil, ctx.Err()
 				case err != nil:
-					known = false // verify tells which file, and why
+					known = false // verify reports the file and the cause
 					continue
 				}
 				for _, st := range h.States {

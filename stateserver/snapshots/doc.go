@@ -1,3 +1,2 @@
-// Package snapshots reads and writes checkpoints and savepoints that lie in
-// directories, apart from the jobs that made them.
+// Package snapshots reads and writes checkpoints and savepoints in directories, independently of the jobs that made them.
 package snapshots

@@ -30,18 +30,18 @@ type Draft struct {
 	cfg       DraftConfig
 	m         *holdfastv1.CheckpointMetadata
 	operators []*draftOperator
-	// sorted has the entries that were sent, in the order of operators and their states, key group and key.
+	// sorted has the entries that were sent, ordered by operator, state, key group and key.
 	sorted  sorter
 	arrived uint32
-	// moved: an operator got another number of key groups after entries had arrived.
+	// moved is set if an operator's number of key groups changed after entries had arrived.
 	moved bool
 }
 
 // DraftConfig holds what a draft needs from its node.
 type DraftConfig struct {
-	// Base is what it begins with, nil for nothing.
+	// Base is the snapshot to start from, or nil.
 	Base *Reader
-	// Registry opens where output of Base lies.
+	// Registry opens the directories that have the output of Base.
 	Registry *storage.Registry
 	// Directory is where the savepoint gets a directory of its own.
 	Directory storage.Storage
@@ -49,15 +49,15 @@ type DraftConfig struct {
 	JobName   string // "": that of Base
 	Scratch   string // for what does not fit into memory; "": the directory for temporary files
 	NowMs     int64
-	// Disk is asked for room in Scratch; it may be nil.
+	// Disk reserves space in Scratch; it may be nil.
 	Disk *diskspace.Guard
-	// MaxKeyBytes and MaxValueBytes bound what jobs can have.
+	// MaxKeyBytes and MaxValueBytes are the size limits that apply to jobs.
 	MaxKeyBytes, MaxValueBytes int
 }
 
 const (
 	defaultGroups = 128      // key groups of an operator in a savepoint without a base
-	draftInline   = 20 << 10 // as execution.checkpointing.data-inline-threshold by default
+	draftInline   = 20 << 10 // the default of execution.checkpointing.data-inline-threshold
 )
 
 // draftBytes is how much is sorted in memory.
@@ -68,9 +68,9 @@ type draftOperator struct {
 	*holdfastv1.OperatorSnapshot
 	number uint32
 	base   *holdfastv1.OperatorSnapshot // nil: it is new
-	sent   []*draftState                // its numbers are the places
-	groups uint32                       // key groups, 0: as in base
-	// divided: lists or maps are written that are kept by entry.
+	sent   []*draftState                // indexed by state number
+	groups uint32                       // number of key groups; 0 means as in base
+	// divided is set if lists or maps that are stored by entry are written.
 	divided bool
 }
 
@@ -84,7 +84,7 @@ type draftState struct {
 	bytes    int
 }
 
-// stateBits leaves an operator room for as many states as a subtask can have.
+// stateBits is large enough for as many states per operator as a subtask can have.
 const stateBits = 12
 
 // NewDraft begins a savepoint. The caller closes the draft, and Base after it.
@@ -186,7 +186,7 @@ func (d *Draft) Change(c *holdfastv1.OperatorChange) string {
 	return ""
 }
 
-// setKeyType notes by what type of keys a program writes states.
+// setKeyType records the key type with which a program writes states.
 func (o *draftOperator) setKeyType(to string) {
 	o.KeyType = ""
 	if len(o.Operator.Inputs) == 0 {
@@ -206,14 +206,14 @@ func topicsOf(positions []*holdfastv1.Position) (topics []string) {
 	return topics
 }
 
-// leaveOut takes a state off an operator, and reports whether there was one.
+// leaveOut removes a state from an operator, and reports whether it existed.
 func (o *draftOperator) leaveOut(name string) bool {
 	n := len(o.Operator.States) + len(o.Operator.OperatorStates)
 	o.Operator.States = slices.DeleteFunc(o.Operator.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == name })
 	o.Operator.OperatorStates = slices.DeleteFunc(o.Operator.OperatorStates, func(s *holdfastv1.OperatorStateDescriptor) bool { return s.Name == name })
 	for i, s := range o.sent {
 		if s.name() == name {
-			o.sent[i] = &draftState{} // what was sent of it is nobody's
+			o.sent[i] = &draftState{} // entries already sent for it are ignored
 		}
 	}
 	return len(o.Operator.States)+len(o.Operator.OperatorStates) < n
@@ -221,7 +221,7 @@ func (o *draftOperator) leaveOut(name string) bool {
 
 func (s *draftState) name() string { return s.keyed.GetName() + s.operator.GetName() }
 
-// place finds a state whose entries are sent.
+// place returns the index of a state whose entries are sent.
 func (o *draftOperator) place(name string) int {
 	return slices.IndexFunc(o.sent, func(s *draftState) bool { return s.name() == name && name != "" })
 }
@@ -234,7 +234,7 @@ type entryError struct{}
 // Error implements error.
 func (entryError) Error() string { return "the entry cannot be stored in the savepoint" }
 
-// Is tells the kind to errors.Is.
+// Is lets errors.Is match storage.ErrContent.
 func (entryError) Is(kind error) bool { return kind == storage.ErrContent }
 
 // Add adds entries to a state. It returns ErrEntry for an invalid one, or an error of the temporary files.
@@ -342,7 +342,7 @@ func (d *Draft) Write(ctx context.Context) (url string, err error) {
 	return to.Files.URL(), nil
 }
 
-// checkKeys refuses states of one operator whose keys have several types: a job could find those of one only.
+// checkKeys refuses an operator whose states have different key types, because a job could find the keys of only one type.
 func (d *Draft) checkKeys(o *draftOperator) error {
 	was, now := keyTypeOf(o.base), keyTypeOf(o.OperatorSnapshot)
 	for _, s := range o.Operator.States {
@@ -353,7 +353,7 @@ func (d *Draft) checkKeys(o *draftOperator) error {
 	return nil
 }
 
-// move sorts the entries anew by the key groups that operators have in the end.
+// move sorts the entries again by the operators' final key groups.
 func (d *Draft) move() error {
 	if !d.moved {
 		return nil
@@ -374,7 +374,7 @@ func (d *Draft) move() error {
 	return errors.Join(err, all.close())
 }
 
-// regroup sends the kept states of operators that get another number of key groups, as a program would.
+// regroup adds the kept states of operators whose number of key groups changes, as if a program had sent them.
 func (d *Draft) regroup(ctx context.Context) error {
 	for _, o := range d.operators {
 		if o == nil || o.base == nil || o.groups == 0 {
@@ -399,7 +399,7 @@ func (d *Draft) regroup(ctx context.Context) error {
 	return nil
 }
 
-// writeOperator writes the state of an operator: all key groups into one file, whose reader finds each of them.
+// writeOperator writes all key groups of an operator into one file, whose index locates each of them.
 func (d *Draft) writeOperator(ctx context.Context, to Target, o *draftOperator) error {
 	subtasks := make([]*holdfastv1.SubtaskSnapshot, o.Operator.Parallelism)
 	for i := range subtasks {
@@ -435,7 +435,7 @@ func (d *Draft) writeKeyed(ctx context.Context, w io.Writer, o *draftOperator) e
 			h.States = append(h.States, &holdfastv1.SnapshotState{State: s})
 		}
 	}
-	places := map[int]int{} // in the file, of those that were sent
+	places := map[int]int{} // index in the file of each state that was sent
 	for i, s := range o.sent {
 		if s.keyed != nil {
 			places[i] = len(h.States)
@@ -465,7 +465,7 @@ func (d *Draft) writeKeyed(ctx context.Context, w io.Writer, o *draftOperator) e
 	return c.Close()
 }
 
-// writeSent writes the sorted entries of an operator, those of one key put together.
+// writeSent writes the sorted entries of an operator, merging those with the same key.
 func (d *Draft) writeSent(ctx context.Context, c *canonical.Writer, o *draftOperator, places map[int]int) error {
 	if err := d.sorted.restart(); err != nil {
 		return err

@@ -17,14 +17,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
 )
 
-// joined is what several entries of one key make: of a list one after the other, of a map the newest of each of its keys,
-// of anything else the last one.
+// joined merges several entries with the same key. Lists are concatenated, maps keep the newest value of each map key, and other
+// states keep the last entry.
 type joined struct {
 	check   keyedstate.StateConfig
 	max     int
 	whole   bool // it has to be one value
 	value   []byte
-	entries map[string][]byte // of a map, each with its key and time
+	entries map[string][]byte // map entries, each with its key and time
 	size    int
 }
 
@@ -45,8 +45,8 @@ func (j *joined) add(part []byte) error {
 	return nil
 }
 
-// largeValues are the rows of the lists and maps of one state and key group that outgrow a value. Most keys come before all
-// rows; those behind them (keyedstate.BehindRows) have whole values only.
+// largeValues holds the rows of the lists and maps of one state and key group that are too large for one value. Most keys sort
+// before all rows; those that sort after them (keyedstate.BehindRows) have only whole values.
 type largeValues struct {
 	state, group uint32
 	at           int // the state in the file
@@ -112,8 +112,8 @@ func (s *draftState) isBroadcast() bool {
 	return s.operator.GetMode() == holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
 
-// dealt returns what each subtask has of an operator state that was sent: a share of a list, or the whole map. Of a union one has
-// it all, since a restore gives everyone what all of them had.
+// dealt returns each subtask's part of an operator state that was sent: a share of a list, or the whole map. One subtask gets all
+// of a union list, since a restore gives every subtask the elements of all.
 func (s *draftState) dealt(uid string, subtasks int) ([][]byte, error) {
 	for _, k := range slices.Sorted(maps.Keys(s.entries)) {
 		s.content = statevalue.AppendEntry(s.content, []byte(k), s.entries[k])
@@ -140,7 +140,7 @@ func (s *draftState) dealt(uid string, subtasks int) ([][]byte, error) {
 	return out, nil
 }
 
-// writeUnkeyed writes the operator states of an operator, those that are kept with those that were sent.
+// writeUnkeyed writes the operator states of an operator, both those that are kept and those that were sent.
 func (d *Draft) writeUnkeyed(ctx context.Context, to Target, o *draftOperator, subtasks []*holdfastv1.SubtaskSnapshot) error {
 	uid := o.Operator.Uid
 	has := make([]*holdfastv1.OperatorStates, len(subtasks))
@@ -196,7 +196,7 @@ func (d *Draft) writeUnkeyed(ctx context.Context, to Target, o *draftOperator, s
 	return nil
 }
 
-// baseOutput implements [Source] for the output that a base has and that is not published.
+// baseOutput implements [Source] for the unpublished output of a base snapshot.
 type baseOutput struct {
 	Source
 	cfg DraftConfig

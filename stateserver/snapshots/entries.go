@@ -16,11 +16,11 @@ import (
 // Wanted names a state to be read from a snapshot.
 type Wanted struct {
 	OperatorUID, StateName string
-	// Number is what its entries have as their StateID.
+	// Number is the StateID of its entries.
 	Number uint32
-	// As is what a job declares the state to be, for [Reader.EntriesAs]; nil: what it is in the snapshot.
+	// As is the job's declaration of the state, for [Reader.EntriesAs]. If nil, the snapshot's is used.
 	As *holdfastv1.StateDescriptor
-	// NowMs is the time that values get which had none, where As has a TTL.
+	// NowMs is the timestamp for values that had none, if As has a TTL.
 	NowMs int64
 }
 
@@ -36,12 +36,12 @@ func (r *Reader) Entries(ctx context.Context, wanted []Wanted, start, end uint32
 	return m
 }
 
-// segment is one state in one file, or in one snapshot of a backend's own.
+// segment is one state in one file, or in one native snapshot.
 type segment struct {
 	wanted  Wanted
 	subtask *holdfastv1.SubtaskSnapshot
 	of      *holdfastv1.StateSnapshot
-	file    *holdfastv1.SnapshotFile // nil: all of them, of a backend's own
+	file    *holdfastv1.SnapshotFile // nil means all files of a native snapshot
 }
 
 // merged implements [backend.Entries] over segments, one after the other.
@@ -51,7 +51,7 @@ type merged struct {
 	start, end uint32
 	segments   []segment
 	natives    map[nativeKey]*native
-	cur        backend.Entries // nil: the next segment is to be opened
+	cur        backend.Entries // nil if the next segment must be opened
 	number     uint32          // of the state of cur
 	err        error
 }
@@ -93,7 +93,7 @@ func (m *merged) Next() bool {
 	return false
 }
 
-// open begins the next segment; false if there is none.
+// open opens the next segment, or returns false if there is none.
 func (m *merged) open() bool {
 	if len(m.segments) == 0 {
 		return false
@@ -162,7 +162,7 @@ func (m *merged) canonical(g segment) (backend.Entries, error) {
 	return &canonicalEntries{f: f, it: f.Scan(i, m.start, m.end)}, nil
 }
 
-// name returns the URL of a handle, for people.
+// name returns the URL of a handle, for messages.
 func (r *Reader) name(h storage.Handle) string {
 	if h.File == nil {
 		return r.URL() + " (inline)"

@@ -24,11 +24,11 @@ type Evolution struct {
 	scratch  []byte
 }
 
-// layout is how the values of a state are written.
+// layout describes how the values of a state are encoded.
 type layout struct {
 	types jobspec.Typed
 	kind  statevalue.Kind
-	ttl   int64 // ms; 0: values have no times
+	ttl   int64 // in ms; 0 means that values have no timestamps
 }
 
 func (l layout) timed() bool     { return l.ttl > 0 }
@@ -88,7 +88,7 @@ func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) 
 	return out, len(out) > 0 || e.now.kind == statevalue.Value && !e.expired(stored), nil
 }
 
-// expired reports whether the time before a value is over, and goes.
+// expired reports whether a value's timestamp has expired and the value must be dropped.
 func (e *Evolution) expired(stored []byte) bool {
 	if !e.was.timed() || e.now.timed() {
 		return false
@@ -97,7 +97,7 @@ func (e *Evolution) expired(stored []byte) bool {
 	return err == nil && statevalue.Expired(at, e.was.ttl, e.takenMs)
 }
 
-// part appends what becomes of the value, or of the first element or entry.
+// part appends the conversion of the value, or of its first element or entry.
 func (e *Evolution) part(dst, stored []byte) (out, rest []byte, err error) {
 	at := e.nowMs
 	var key, value []byte
@@ -139,7 +139,7 @@ func (e *Evolution) part(dst, stored []byte) (out, rest []byte, err error) {
 	return dst, rest, err
 }
 
-// typed appends what becomes of the bytes that have the type.
+// typed appends the conversion of the typed payload.
 func (e *Evolution) typed(dst, value []byte) ([]byte, error) {
 	version := e.was.types.GetTypeVersion()
 	if e.was.versioned() {

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Holdfast names its directories by the id of their job or cluster. People may still put files there, so a deletion that no manifest
-// guides takes only files with the names that Holdfast gives.
+// Holdfast names its directories after the id of their job or cluster. Users may still put files there, so a deletion without a
+// manifest removes only files with Holdfast's names.
 
 const (
 	number = `(0|[1-9][0-9]*)`

@@ -22,12 +22,12 @@ func Frozen(f *keyed.Frozen, space coordinator.Space) backend.Entries {
 // frozen implements [backend.Entries].
 type frozen struct {
 	f      *keyed.Frozen
-	states []uint32 // still to be read, the first in hand
+	states []uint32 // still to be read; the first is the current one
 	at     keyedstate.Cursor
-	last   bool // of the state in hand: page is the last
+	last   bool // page is the last one of the current state
 	page   keyedstate.Page
 	row    int // behind the entry in hand
-	key    int // in page.Keys, behind the entry in hand
+	key    int // index in page.Keys after the current entry
 	value  int
 	entry  backend.Entry
 	err    error
@@ -49,7 +49,7 @@ func (e *frozen) Next() bool {
 	return true
 }
 
-// turn reads the next page; false if there is none.
+// turn reads the next page, or returns false if there is none.
 func (e *frozen) turn() bool {
 	if e.last {
 		e.states, e.at, e.last = e.states[1:], keyedstate.Cursor{}, false

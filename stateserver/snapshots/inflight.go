@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// putInFlight writes what was on its way to a subtask beside the files of the state, or into the manifest if it is small.
+// putInFlight writes the in-flight records of a subtask next to the state files, or into the manifest if they are small.
 func putInFlight(ctx context.Context, to Target, m *holdfastv1.CheckpointMetadata, f *holdfastv1.InFlight) error {
 	packed, err := proto.MarshalOptions{Deterministic: true}.Marshal(f)
 	if err != nil {
@@ -32,7 +32,7 @@ func putInFlight(ctx context.Context, to Target, m *holdfastv1.CheckpointMetadat
 	return nil
 }
 
-// forInFlight gives each subtask of a checkpoint to which something was on its way.
+// forInFlight calls do for each subtask of a checkpoint that has in-flight records.
 func forInFlight(snap *coordinator.Snapshot, do func(st coordinator.SubtaskRange, part *holdfastv1.StateHandle) error) error {
 	for _, v := range snap.Vertices {
 		for _, st := range v.Subtasks {

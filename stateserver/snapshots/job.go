@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// jobFormat is what the state of a job of this cluster has as its format: nobody but its source can read it.
+// jobFormat is the format of the state of a job in this cluster. Only its Source can read it.
 const jobFormat = "job"
 
 // job is the checkpoint that a Reader has in place of a directory.
@@ -35,8 +35,8 @@ func OfJob(snap *coordinator.Snapshot, src Source) *Reader {
 	}
 }
 
-// jobManifest returns what the manifest of a checkpoint would be, without the files. Of a job that has completed none it says
-// what that may have by its specification.
+// jobManifest returns the manifest of a checkpoint, without the files. For a job without a completed checkpoint, it lists the
+// states that the specification declares.
 func jobManifest(snap *coordinator.Snapshot) *holdfastv1.CheckpointMetadata {
 	m := manifestOf(snap, Target{Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT})
 	for _, op := range m.Operators {
@@ -65,7 +65,7 @@ func jobManifest(snap *coordinator.Snapshot) *holdfastv1.CheckpointMetadata {
 	return m
 }
 
-// subtask finds one by the first operator of its chain.
+// subtask finds a subtask by the first operator of its chain.
 func (j *job) subtask(head string, index uint32) (coordinator.SubtaskRange, coordinator.Space, error) {
 	if v := vertexOf(j.snap, head); v != nil && int(index) < len(v.Subtasks) {
 		return v.Subtasks[index], v.Spaces[index], nil
@@ -73,7 +73,7 @@ func (j *job) subtask(head string, index uint32) (coordinator.SubtaskRange, coor
 	return coordinator.SubtaskRange{}, coordinator.Space{}, fmt.Errorf("%w: job %s has no subtask %d of operator %q", backend.ErrDamaged, j.snap.JobID, index, head)
 }
 
-// entries are those of all states of a subtask, with their own numbers.
+// entries returns the entries of all states of a subtask, with their original numbers.
 func (j *job) entries(ctx context.Context, key nativeKey) (backend.Entries, error) {
 	st, space, err := j.subtask(key.head, key.index)
 	if err != nil {
@@ -82,7 +82,7 @@ func (j *job) entries(ctx context.Context, key nativeKey) (backend.Entries, erro
 	return j.src.Entries(ctx, st, space)
 }
 
-// operatorStates are those of the chain of an operator.
+// operatorStates returns the operator states of an operator's chain.
 func (j *job) operatorStates(ctx context.Context, head string, index uint32) (*holdfastv1.OperatorStates, error) {
 	st, _, err := j.subtask(head, index)
 	if err != nil {

@@ -70,8 +70,7 @@ func positionsOf(snap *coordinator.Snapshot, uid string) []*holdfastv1.Position 
 	return out
 }
 
-// subtaskOf describes a subtask of a chain as it was, without its state. Only an
-// operator with keyed state has key groups.
+// subtaskOf describes a subtask of a chain at the checkpoint, without its state. Only an operator with keyed state has key groups.
 func subtaskOf(snap *coordinator.Snapshot, v *coordinator.SnapshotVertex, index int, keyed bool) *holdfastv1.SubtaskSnapshot {
 	r := v.Subtasks[index]
 	s := &holdfastv1.SubtaskSnapshot{Index: uint32(index)}
@@ -93,7 +92,7 @@ func ackOf(snap *coordinator.Snapshot, subtask uint64) *holdfastv1.SubtaskAck {
 	return nil
 }
 
-// statesOf returns the states of an operator with their numbers, in the order of these.
+// statesOf returns the states of an operator with their numbers, ordered by number.
 func statesOf(v *coordinator.SnapshotVertex, uid string) []*holdfastv1.StateId {
 	var out []*holdfastv1.StateId
 	for _, id := range v.StateIDs {
@@ -141,7 +140,7 @@ func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.Checkpoin
 	return m
 }
 
-// nativeSnapshot returns what a subtask acked, nil if it had no state.
+// nativeSnapshot returns the snapshot that a subtask acknowledged, or nil if it had no state.
 func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv1.StateId) *holdfastv1.StateSnapshot {
 	handles := coordinator.BackendParts(ackOf(snap, subtask).GetHandles())
 	if len(handles) == 0 || len(ids) == 0 {
@@ -167,7 +166,7 @@ func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv
 	return x
 }
 
-// contentOf names a part of an ack, nil for none.
+// contentOf returns the reference to a part of an acknowledgement, or nil.
 func contentOf(h *holdfastv1.StateHandle) *holdfastv1.Content {
 	switch {
 	case h == nil:

@@ -13,26 +13,25 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// nativeKey is one subtask of a chain: a backend's own snapshot has the states of all
-// operators of it.
+// nativeKey identifies one subtask of a chain. A native snapshot has the states of all operators in the chain.
 type nativeKey struct {
 	head  string
 	index uint32
 }
 
-// native reads a snapshot of a backend's own, state by state. As long as states are
-// asked for in the order in which they are in it, it is read once.
+// native reads a backend's native snapshot, state by state. It reads the snapshot only once if the states are requested in their
+// stored order.
 type native struct {
 	open  func() (backend.Entries, error)
 	es    backend.Entries // nil: not open
-	have  bool            // the entry of es is still to be given
+	have  bool            // the current entry of es has not been returned yet
 	ended bool            // es has no more entries
-	past  uint32          // every state below is behind es
-	// meter is told of every entry: a subtask may skip those of others for minutes.
+	past  uint32          // es has passed every state below this one
+	// meter counts every entry, because a subtask may spend minutes skipping those of others.
 	meter *storage.Meter
 }
 
-// native opens one state of a backend's own snapshot.
+// native opens one state of a native snapshot.
 func (m *merged) native(g segment) (backend.Entries, error) {
 	i := slices.Index(g.of.States, g.wanted.StateName)
 	if i < 0 || len(g.of.StateIds) != len(g.of.States) {
@@ -65,7 +64,7 @@ func (r *Reader) readNative(ctx context.Context, key nativeKey, g segment) (back
 	return b.ReadSnapshot(ctx, spec, partFiles{r.files}, handlesOf(g.of))
 }
 
-// spaceOf describes the subtask as it was, with the states of its whole chain.
+// spaceOf describes the subtask at the time of the snapshot, with the states of its whole chain.
 func (r *Reader) spaceOf(key nativeKey, g segment) keyedstate.SpaceConfig {
 	op := r.Operator(g.wanted.OperatorUID).GetOperator()
 	cfg := keyedstate.SpaceConfig{Start: g.subtask.KeyGroupStart, End: g.subtask.KeyGroupEnd, NumGroups: op.GetMaxParallelism()}
@@ -96,7 +95,7 @@ func coPartitioned(o *holdfastv1.Operator) bool {
 	})
 }
 
-// state gives the entries of one state. It is over when the next one is asked for.
+// state returns the entries of one state. They become invalid when the next state is requested.
 func (n *native) state(id, start, end uint32) (backend.Entries, error) {
 	if n.es != nil && id < n.past {
 		if err := n.close(); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// operatorStateSuffix tells the file of an operator state from that of keyed state.
+// operatorStateSuffix distinguishes files of operator state from files of keyed state.
 const operatorStateSuffix = "." + coordinator.OperatorStateFormat
 
 // operatorStateFile is the operator state of one subtask of an operator.
@@ -23,8 +23,8 @@ type operatorStateFile struct {
 	src     Source
 }
 
-// put writes it beside the file of the keyed state, or into the manifest if it is
-// small. nil: the subtask has none.
+// put writes the state next to the file of the keyed state, or into the manifest if it is small. It returns nil if the subtask has
+// none.
 func (f operatorStateFile) put(ctx context.Context, to Target, name string) (*holdfastv1.Content, error) {
 	all, err := f.src.OperatorStates(ctx, f.subtask)
 	if err != nil {
@@ -44,7 +44,7 @@ func (f operatorStateFile) put(ctx context.Context, to Target, name string) (*ho
 	return h.Proto(), nil
 }
 
-// packOwn packs what one operator of a chain has, nil for nothing.
+// packOwn packs the states of one operator of a chain, or returns nil if it has none.
 func packOwn(all *holdfastv1.OperatorStates, uid string) ([]byte, error) {
 	own := &holdfastv1.OperatorStates{}
 	for _, s := range all.GetStates() {
@@ -58,8 +58,8 @@ func packOwn(all *holdfastv1.OperatorStates, uid string) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true}.Marshal(own)
 }
 
-// nativeOperatorState names the part of an ack that has the operator state of a chain.
-// Inline each operator has its own of it only, or each would repeat that of all.
+// nativeOperatorState refers to the part of an acknowledgement that has a chain's operator state. If the part is inline, each
+// operator gets only its own states, so that the manifest does not repeat them.
 func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Content {
 	c := contentOf(h)
 	if h == nil || h.File != "" {
@@ -67,7 +67,7 @@ func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Cont
 	}
 	all, err := coordinator.UnpackOperatorStates(h.Inline)
 	if err != nil {
-		return c // who reads it finds it damaged
+		return c // the reader will report the damage
 	}
 	packed, err := packOwn(all, uid)
 	if err != nil {
@@ -152,7 +152,7 @@ func (r *Reader) readOperatorStates(ctx context.Context, o *holdfastv1.OperatorS
 	return out, nil
 }
 
-// OperatorState returns an operator state of the snapshot, nil if it has none of this name.
+// OperatorState returns an operator state of the snapshot, or nil if it has none of this name.
 func (r *Reader) OperatorState(uid, name string) *holdfastv1.OperatorStateDescriptor {
 	for _, d := range r.Operator(uid).GetOperator().GetOperatorStates() {
 		if d.GetName() == name {

@@ -17,23 +17,22 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// outputDir has the output that a manifest names and that is copied for it.
+// outputDir is the directory for the output that is copied for a manifest.
 const outputDir = "output"
 
-// maxInlineOutput is how many bytes of output stand in a manifest. A restore brings
-// them into one entry of the log, with all else that it needs.
+// maxInlineOutput is how many bytes of output a manifest may have inline. A restore puts them into one log entry, together with
+// everything else that it needs.
 const maxInlineOutput = 32 << 10
 
-// putOutput names the output that is not published, and copies what must not stay where
-// it is: all of it for a savepoint, which depends on no other directory; for a
-// checkpoint what lies in that of a snapshot that the job was restored from, and what
-// the log has beyond maxInlineOutput.
+// putOutput adds the unpublished output to the manifest, and copies what cannot stay in place. A savepoint copies all of it,
+// because it must not depend on another directory. A checkpoint copies output from the directory of the job's restore point, and
+// output in the log that exceeds maxInlineOutput.
 func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source, m *holdfastv1.CheckpointMetadata) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(writers)
 	room := int64(maxInlineOutput)
 	for _, s := range snap.Sinks {
-		s = proto.CloneOf(s) // the machine shares its units
+		s = proto.CloneOf(s) // the units are shared with the state machine
 		m.Sinks = append(m.Sinks, s)
 		for _, u := range s.Units {
 			for part, c := range coordinator.Contents(u) {
@@ -56,7 +55,8 @@ func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src S
 	return g.Wait()
 }
 
-// placeOutput decides whether a content must be copied, and whether it goes into the manifest, which has room for so many more bytes.
+// placeOutput decides whether a content must be copied, and whether it goes into the manifest. room is the manifest's remaining
+// space in bytes.
 func placeOutput(to Target, c *holdfastv1.Content, room *int64) (copied, inline bool) {
 	file, size := c.GetFile(), int64(coordinator.ContentSize(c))
 	switch {
@@ -69,8 +69,7 @@ func placeOutput(to Target, c *holdfastv1.Content, room *int64) (copied, inline 
 	return true, false
 }
 
-// copyUnit copies the content of a unit into the manifest, or into a file. Whoever
-// does it again writes the same name and bytes.
+// copyUnit copies the content of a unit into the manifest, or into a file. A retry writes the same name and bytes.
 func copyUnit(ctx context.Context, to Target, name string, u *holdfastv1.OutputUnit, src Source, inline bool) (*holdfastv1.Content, error) {
 	threshold := int64(-1)
 	if inline {
@@ -91,8 +90,7 @@ func copyUnit(ctx context.Context, to Target, name string, u *holdfastv1.OutputU
 	return h.Proto(), nil
 }
 
-// unitName is short, since a restore has the names of all units in one entry of the
-// log. The manifest says which sink it is.
+// unitName is short, because a restore puts the names of all units into one log entry. The manifest records the sink.
 func unitName(sink string, u *holdfastv1.OutputUnit, part int) string {
 	if len(u.Parts) > 0 || u.Pack != nil {
 		sink = fmt.Sprint(sink, "/", part, "/", u.Pack.GetUnits())
@@ -139,7 +137,7 @@ func openUnit(ctx context.Context, dir storage.Storage, u *holdfastv1.OutputUnit
 	return storage.Open(ctx, storage.WithRetry(dir, storage.DefaultRetry), h)
 }
 
-// closingDir closes the directory behind the file.
+// closingDir closes the directory after the file.
 type closingDir struct {
 	io.ReadCloser
 	dir storage.Storage

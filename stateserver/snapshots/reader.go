@@ -26,14 +26,14 @@ type Backends interface {
 
 // Reader reads one checkpoint or savepoint, from its directory or from the job that has it. It may be used by several goroutines.
 type Reader struct {
-	// Disk is asked for room for temporary files; it may be nil.
+	// Disk reserves space for temporary files; it may be nil.
 	Disk *diskspace.Guard
 
 	snap     *metadata.Snapshot
 	files    storage.Storage
 	backends Backends
-	heads    map[string]string // of each operator: the first one of its chain
-	job      *job              // nil: the state is in files
+	heads    map[string]string // the first operator of each operator's chain
+	job      *job              // nil if the state is in files
 }
 
 // Open reads the manifest in a directory. If backends is nil, only files in the canonical format can be read. The caller closes the Reader
@@ -52,8 +52,8 @@ func Open(ctx context.Context, registry *storage.Registry, backends Backends, ur
 	return r, nil
 }
 
-// chainByPartition reports whether the key groups of an operator are the partitions of its source: those of its whole
-// chain are then.
+// chainByPartition reports whether the key groups of an operator, and therefore of its whole chain, are the partitions of its
+// source.
 func chainByPartition(operators []*holdfastv1.Operator, heads map[string]string, uid string) bool {
 	return slices.ContainsFunc(operators, func(o *holdfastv1.Operator) bool { return heads[o.GetUid()] == heads[uid] && coPartitioned(o) })
 }
@@ -65,10 +65,10 @@ func (r *Reader) ByPartition(uid string) bool {
 	})
 }
 
-// Metadata returns the manifest. It is not to be changed.
+// Metadata returns the manifest. The caller must not change it.
 func (r *Reader) Metadata() *holdfastv1.CheckpointMetadata { return r.snap.Metadata }
 
-// SHA256 returns the hash by which the manifest is known.
+// SHA256 returns the hash that identifies the manifest.
 func (r *Reader) SHA256() []byte { return r.snap.SHA256[:] }
 
 // URL returns the directory of the manifest.
@@ -80,7 +80,7 @@ func (r *Reader) BaseURL() string { return r.snap.Files.URL() }
 // Close closes the directory.
 func (r *Reader) Close() error { return r.snap.Close() }
 
-// Operator returns an operator of the snapshot, nil if it has none with this uid.
+// Operator returns an operator of the snapshot, or nil if it has none with this uid.
 func (r *Reader) Operator(uid string) *holdfastv1.OperatorSnapshot {
 	for _, o := range r.snap.Metadata.Operators {
 		if o.Operator.GetUid() == uid {
@@ -90,7 +90,7 @@ func (r *Reader) Operator(uid string) *holdfastv1.OperatorSnapshot {
 	return nil
 }
 
-// State returns a state of the snapshot, nil if it has none of this name.
+// State returns a state of the snapshot, or nil if it has none of this name.
 func (r *Reader) State(uid, name string) *holdfastv1.StateDescriptor {
 	for _, d := range r.Operator(uid).GetOperator().GetStates() {
 		if d.GetName() == name {
@@ -129,7 +129,7 @@ func (f partFiles) ReadAt(ctx context.Context, h *holdfastv1.StateHandle, p []by
 // Sources implements [backend.SourcedFiles].
 func (f partFiles) Sources() filestore.Sources { return filestore.Sources{Storage: f} }
 
-// handlesOf returns the files of a snapshot in the format of a backend's own.
+// handlesOf returns the files of a native snapshot.
 func handlesOf(x *holdfastv1.StateSnapshot) []*holdfastv1.StateHandle {
 	out := make([]*holdfastv1.StateHandle, 0, len(x.Files))
 	for _, f := range x.Files {

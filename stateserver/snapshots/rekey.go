@@ -41,7 +41,7 @@ func (r *Reader) EntriesAs(ctx context.Context, wanted []Wanted, start, end uint
 	return Evolve(r.Entries(ctx, wanted, start, end), r.evolutions(wanted))
 }
 
-// evolutions are those of the states that the job declares otherwise, by their numbers.
+// evolutions returns the conversions of the states whose declaration has changed, by state number.
 func (r *Reader) evolutions(wanted []Wanted) map[uint32]*Evolution {
 	by := map[uint32]*Evolution{}
 	for _, w := range wanted {
@@ -98,7 +98,7 @@ func (k *rekeyed) Next() bool {
 		if other == nil || other.state != k.entry.state || !bytes.Equal(other.key, k.entry.key) {
 			return true
 		}
-		// What had expired when the snapshot was taken says nothing any more.
+		// Values that had expired when the snapshot was taken are ignored.
 		switch {
 		case k.expired(&k.entry):
 			k.entry, _, k.err = k.sorted.next()

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Savepoint is one leader's try at writing a savepoint. Each term writes its own directory, and the log records which directory is the
-// savepoint.
+// Savepoint is one leader's attempt to write a savepoint. Each term writes its own directory, and the log records which directory
+// is the savepoint.
 type Savepoint struct {
 	// Base is the directory for savepoints.
 	Base    storage.Storage
@@ -39,7 +39,7 @@ func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error
 		_, err = to.Files.DeleteUnfinished(ctx, "", farFuture)
 	}
 	if err == nil && !whole {
-		// Some of it may be published by now.
+		// Some of the output may have been published since.
 		err = to.Files.DeleteAll(ctx, outputDir)
 	}
 	if err == nil && !whole {
@@ -50,9 +50,9 @@ func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error
 
 // Outcome is the result of a savepoint as the log records it.
 type Outcome struct {
-	Known bool   // it is written, or has failed
+	Known bool   // the savepoint is written or has failed
 	Path  string // where it is written; "" if it has failed
-	// Earlier are savepoints of the same checkpoint that people were given before.
+	// Earlier lists the savepoints of the same checkpoint that were already returned to users.
 	Earlier []string
 }
 
@@ -78,8 +78,7 @@ func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	return errors.Join(errs...)
 }
 
-// mayDelete reports whether what one leader has written is not the savepoint, and cannot
-// become it any more.
+// mayDelete reports whether a leader's directory is not the savepoint and can no longer become it.
 func (o Outcome) mayDelete(url string) bool {
 	return o.Known && url != o.Path && !slices.Contains(o.Earlier, url)
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 )
 
-// sortBytes is how much of a state is sorted in memory; the rest waits in files.
+// sortBytes is how much of a state is sorted in memory; the rest spills to files.
 const sortBytes = 64 << 20
 
 // record is an entry that is sorted by state, key group and key.
 type record struct {
 	state, group uint32
-	from         uint32 // the key group that it had
+	from         uint32 // its previous key group
 	key, value   []byte
 }
 
@@ -30,10 +30,10 @@ func compareRecords(a, b *record) int {
 	return cmp.Or(cmp.Compare(a.state, b.state), cmp.Compare(a.group, b.group), bytes.Compare(a.key, b.key), cmp.Compare(a.from, b.from))
 }
 
-// recordOverhead is about what a record takes beside its key and value.
+// recordOverhead is the approximate size of a record without its key and value.
 const recordOverhead = 64
 
-// sorter sorts more records than fit into memory: runs of them go to files, sorted, and are read side by side.
+// sorter sorts more records than fit into memory. It writes sorted runs to files and merges them.
 type sorter struct {
 	dir    string // "": that for temporary files
 	room   int    // bytes that a run may take in memory
@@ -41,12 +41,12 @@ type sorter struct {
 	bytes  int
 	runs   runs
 	opened []*os.File
-	// disk is asked for room for the files, which have spilled bytes at most.
+	// disk reserves space for the files, which hold at most spilled bytes.
 	disk    *diskspace.Guard
 	spilled int64
 }
 
-// add takes a copy of a record.
+// add stores a copy of a record.
 func (s *sorter) add(r record) error {
 	both := make([]byte, 0, len(r.key)+len(r.value))
 	both = append(append(both, r.key...), r.value...)
@@ -59,7 +59,7 @@ func (s *sorter) add(r record) error {
 	return s.spill()
 }
 
-// spill writes the run in memory to a file that nobody else finds.
+// spill writes the run in memory to a private temporary file.
 func (s *sorter) spill() error {
 	slices.SortFunc(s.run, func(a, b record) int { return compareRecords(&a, &b) })
 	if err := s.disk.TakeTemporary(context.Background(), s.bytes); err != nil {
@@ -89,7 +89,7 @@ func (s *sorter) spill() error {
 	return nil
 }
 
-// end comes after the last record.
+// end must be called after the last record.
 func (s *sorter) end() error {
 	slices.SortFunc(s.run, func(a, b record) int { return compareRecords(&a, &b) })
 	sources := []*run{{left: s.run}}
@@ -112,13 +112,13 @@ func (s *sorter) end() error {
 	return nil
 }
 
-// restart begins again at the first record.
+// restart rewinds to the first record.
 func (s *sorter) restart() error {
 	s.runs = nil
 	return s.end()
 }
 
-// head returns the next record, nil if there is none.
+// head returns the next record without consuming it, or nil.
 func (s *sorter) head() *record {
 	if len(s.runs) == 0 {
 		return nil
@@ -126,7 +126,7 @@ func (s *sorter) head() *record {
 	return &s.runs[0].head
 }
 
-// next takes the next record; false: there is none.
+// next consumes the next record. more is false at the end.
 func (s *sorter) next() (r record, more bool, err error) {
 	if len(s.runs) == 0 {
 		return record{}, false, nil
@@ -154,14 +154,14 @@ func (s *sorter) close() error {
 	return errors.Join(errs...)
 }
 
-// run is a part of the records, sorted: in memory, or in a file.
+// run is a sorted part of the records, in memory or in a file.
 type run struct {
 	left []record
 	file *bufio.Reader
 	head record
 }
 
-// advance moves to the next record; false: there is none.
+// advance moves to the next record. more is false at the end.
 func (r *run) advance() (more bool, err error) {
 	if r.file != nil {
 		more, err = r.head.read(r.file)
@@ -194,7 +194,7 @@ func (r *record) write(w *bufio.Writer) error {
 	return err
 }
 
-// read reads a record into memory of its own; false: the file has no more.
+// read reads a record into newly allocated memory. more is false at the end of the file.
 func (r *record) read(f *bufio.Reader) (more bool, err error) {
 	var h [recordHeader]byte
 	if _, err := io.ReadFull(f, h[:]); errors.Is(err, io.EOF) {

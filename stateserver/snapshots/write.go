@@ -21,11 +21,11 @@ const writers = 2
 
 // Source returns the entries of one subtask in a checkpoint. It may be called several times for the same subtask.
 type Source interface {
-	// Entries are those of all its keyed states.
+	// Entries returns the entries of all its keyed states.
 	Entries(ctx context.Context, subtask coordinator.SubtaskRange, space coordinator.Space) (backend.Entries, error)
-	// OperatorStates are those of its chain, nil for none.
+	// OperatorStates returns the operator states of its chain, or nil.
 	OperatorStates(ctx context.Context, subtask coordinator.SubtaskRange) (*holdfastv1.OperatorStates, error)
-	// InFlight is what was on its way to it. It is asked where the ack of the subtask has such a part.
+	// InFlight returns its in-flight records. It is called only if the subtask's acknowledgement has such a part.
 	InFlight(ctx context.Context, subtask coordinator.SubtaskRange) (*holdfastv1.InFlight, error)
 	// Output opens the content of a unit of a sink.
 	Output(ctx context.Context, unit *holdfastv1.OutputUnit) (io.ReadCloser, error)
@@ -33,15 +33,15 @@ type Source interface {
 
 // Target is where a snapshot is written.
 type Target struct {
-	// Files is the job's directory for a checkpoint, the savepoint's own for that.
+	// Files is the job's directory for a checkpoint, or the savepoint's own directory.
 	Files storage.Storage
-	// Dir is chk-<n>, "" for a savepoint.
+	// Dir is chk-<n>, or "" for a savepoint.
 	Dir string
-	// Kind says which of the two it is.
+	// Kind is checkpoint or savepoint.
 	Kind holdfastv1.SnapshotKind
 	// Cluster is the id of the job's cluster.
 	Cluster string
-	// Inline is up to which size the state of a subtask stands in the manifest.
+	// Inline is the size up to which a subtask's state is stored in the manifest.
 	Inline int64
 	Retry  storage.RetryPolicy
 }
@@ -92,7 +92,7 @@ func WriteCanonical(ctx context.Context, to Target, snap *coordinator.Snapshot, 
 	return writeManifest(ctx, to, snap, src, m)
 }
 
-// writeManifest writes a manifest whose files are all there but those of output.
+// writeManifest copies the output and writes the manifest. All other files must already exist.
 func writeManifest(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source, m *holdfastv1.CheckpointMetadata) error {
 	if err := putOutput(ctx, to, snap, src, m); err != nil {
 		return err
@@ -101,11 +101,11 @@ func writeManifest(ctx context.Context, to Target, snap *coordinator.Snapshot, s
 	return err
 }
 
-// Whole reports whether a snapshot is there, with every file that it names.
+// Whole reports whether a snapshot and all its files exist.
 func Whole(ctx context.Context, to Target, snap *coordinator.Snapshot) (bool, error) {
 	m, err := metadata.Read(ctx, to.Files, to.Dir)
 	if err != nil || m.JobId != snap.JobID || m.CheckpointId != snap.Checkpoint.Id || m.TimestampMs != snap.Checkpoint.TriggeredMs {
-		return false, nil // whatever is there is written again
+		return false, nil // any existing files are written again
 	}
 	err = checkFiles(ctx, to.Files, m)
 	if errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrCorrupt) {
@@ -121,10 +121,10 @@ func join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// maxUIDInName leaves the name of a file readable.
+// maxUIDInName keeps file names readable.
 const maxUIDInName = 64
 
-// fileName tells operators apart by their place, and people by their uid.
+// fileName includes the operator's index for uniqueness, and its uid for users.
 func fileName(op *holdfastv1.Operator, operator, subtask int) string {
 	uid := strings.Map(func(r rune) rune {
 		if r == ' ' {
@@ -135,7 +135,7 @@ func fileName(op *holdfastv1.Operator, operator, subtask int) string {
 	return fmt.Sprintf("%d-%d-%s", operator, subtask, uid[:min(len(uid), maxUIDInName)])
 }
 
-// forGood marks an error that reading again does not mend.
+// forGood marks an error as permanent, so that the read is not retried.
 func forGood(err error) error {
 	if errors.Is(err, backend.ErrDamaged) {
 		return fmt.Errorf("%w: %w", storage.ErrCorrupt, err)

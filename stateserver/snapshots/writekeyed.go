@@ -30,7 +30,7 @@ type Distributed interface {
 	WriteOn(ctx context.Context, node string, to Target, subtask uint64) Keyed
 }
 
-// addKeyed writes the keyed state of all subtasks, and names it in a manifest.
+// addKeyed writes the keyed state of all subtasks, and adds it to a manifest.
 func addKeyed(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source, m *holdfastv1.CheckpointMetadata) error {
 	others, distributed := src.(Distributed)
 	here := make(turns, writers)
@@ -117,7 +117,8 @@ func (k *keyedWriter) writeAll(ctx context.Context, to Target, spec *holdfastv1.
 	return files, nil
 }
 
-// write writes the states of an operator, in the order of their numbers. It reports whether they have lists or maps that are kept by entry.
+// write writes the states of an operator, in the order of their numbers. It reports whether they have lists or maps that are stored
+// by entry.
 func (k *keyedWriter) write(ctx context.Context, op *holdfastv1.Operator, w io.Writer) (divided bool, err error) {
 	r, ids := k.v.Subtasks[k.index], statesOf(k.v, op.Uid)
 	h := &holdfastv1.SnapshotHeader{OperatorUid: op.Uid, MaxParallelism: k.v.KeyGroups, KeyGroupStart: r.Start, KeyGroupEnd: r.End}

@@ -52,7 +52,7 @@ func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 	return nil
 }
 
-// checkWays looks at where the records go.
+// checkWays validates the destinations of the records.
 func checkWays(b *holdfastv1.OutputBatch, n, topics int) error {
 	if m := len(b.GetTopics()); m != 0 && m != n {
 		return fmt.Errorf("the batch has %d topics for %d records; either all records have a topic or none has", m, n)

@@ -1,6 +1,6 @@
-// Package spool keeps on a host's disk what an attempt emits for sinks of the
-// guarantee EXACTLY_ONCE, until a checkpoint with it is completed.
+// Package spool keeps an attempt's output for EXACTLY_ONCE sinks on the host's disk, until a checkpoint that covers it has
+// completed.
 //
-// The format of its frames is also that of the units which are published. DESIGN.md
-// says what is kept for how long, and docs/exactly-once.md what it is for.
+// Published units use the same frame format. DESIGN.md describes what is kept for how long, and docs/exactly-once.md explains the
+// purpose.
 package spool

@@ -10,10 +10,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// MaxFrame bounds the payload of a frame: no message of a stream is larger.
+// MaxFrame limits the payload of a frame. No message of a stream is larger.
 const MaxFrame = 4 << 20
 
-// headerBytes are the length of the payload and its CRC-32C, little endian.
+// headerBytes is the size of the header: the payload's length and CRC-32C, little endian.
 const headerBytes = 8
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -19,7 +19,7 @@ var ErrDamaged = errors.New("damaged output")
 // Reader reads frames, and holds only the current one in memory.
 type Reader struct {
 	r      io.Reader
-	frame  []byte // the frame in hand with its header, used again
+	frame  []byte // the current frame with its header; reused
 	offset int64
 }
 
@@ -39,8 +39,7 @@ func (r *Reader) Next() (*holdfastv1.OutputBatch, error) {
 	return b, nil
 }
 
-// raw reads a frame with its header and looks at its checksum. It is valid until the
-// next call.
+// raw reads a frame with its header and verifies its checksum. The result is valid until the next call.
 func (r *Reader) raw() ([]byte, error) {
 	r.frame = slices.Grow(r.frame[:0], headerBytes)[:headerBytes]
 	if n, err := io.ReadFull(r.r, r.frame); err != nil {
@@ -63,7 +62,7 @@ func (r *Reader) raw() ([]byte, error) {
 	return r.frame, nil
 }
 
-// growth is how much is taken at once for a frame: its length may be a lie.
+// growth is how much is allocated at a time for a frame, because its length may be corrupt.
 const growth = 256 << 10
 
 func (r *Reader) fill(size int) error {
@@ -79,7 +78,7 @@ func (r *Reader) fill(size int) error {
 	return nil
 }
 
-// short returns the error of a frame that was cut off, or of what it is read from.
+// short returns the error for a truncated frame, or the error of the underlying reader.
 func (r *Reader) short(got int, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: it ends %d bytes into the frame at byte %d", ErrDamaged, got, r.offset)

@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// place is a position in all that was ever put out for a sink in an attempt.
+// place is a position in an attempt's whole output for a sink.
 type place struct {
 	offset  int64
 	records uint64
@@ -18,18 +18,17 @@ type segment struct {
 	begin, end int64
 }
 
-// track is what is kept of one sink: segments in their order, the last one is written.
+// track holds the segments of one sink in order. The last one is being written.
 type track struct {
 	prefix   string // of the files
 	made     int
 	segments []*segment
-	file     *os.File // of the last segment; nil: the next frame begins a new one
-	start    place    // what is before it is in a completed checkpoint
+	file     *os.File // the last segment; nil if the next frame starts a new one
+	start    place    // everything before it is in a completed checkpoint
 	end      place
 }
 
-// write appends a frame of some records. A new segment begins once the last one has
-// limit bytes.
+// write appends a frame with the given number of records. A new segment starts once the last one has limit bytes.
 func (t *track) write(frame []byte, records uint64, limit int64) error {
 	if t.file != nil && t.last().end-t.last().begin >= limit {
 		if err := t.seal(); err != nil {
@@ -64,7 +63,7 @@ func (t *track) open() error {
 	return nil
 }
 
-// seal ends the segment that is written.
+// seal closes the current segment.
 func (t *track) seal() error {
 	if t.file == nil {
 		return nil
@@ -77,7 +76,7 @@ func (t *track) seal() error {
 	return nil
 }
 
-// drop removes the segments that lie before a place as a whole.
+// drop removes the segments that end before a place.
 func (t *track) drop(to place) error {
 	t.start = to
 	for len(t.segments) > 0 && t.segments[0].end <= to.offset {
@@ -112,7 +111,7 @@ func (t *track) parts(from, to place) (out []part) {
 	return out
 }
 
-// partsReader reads pieces one behind the other, with one file open at a time.
+// partsReader reads parts in sequence, with one file open at a time.
 type partsReader struct {
 	parts []part
 	f     *os.File
@@ -144,7 +143,7 @@ func (p *partsReader) Read(b []byte) (int, error) {
 	}
 }
 
-// Close lets go of the file in hand.
+// Close closes the current file.
 func (p *partsReader) Close() {
 	if p.f != nil {
 		_ = p.f.Close() // it was only read

@@ -10,11 +10,10 @@ import (
 )
 
 const (
-	// segmentBytes is how large a file gets.
+	// segmentBytes is the size at which a file ends.
 	segmentBytes = 8 << 20
-	// cutBytes is how much a file must have to end at a cut. So what a completed
-	// checkpoint has goes, but for less than this of each sink, and small checkpoints
-	// do not make a file each.
+	// cutBytes is the minimum size at which a file ends at a cut. Less than this remains of each sink's completed output, and small
+	// checkpoints do not create a file each.
 	cutBytes = 1 << 20
 	// CutsKept is the number of checkpoints whose cuts a spool remembers. It is more than can be undecided at once.
 	CutsKept = 64
@@ -27,8 +26,7 @@ type Spool struct {
 	tracks []track
 	cuts   []cut
 	buf    []byte
-	// err is the first failure to write: behind a frame that is there in part none
-	// can be appended.
+	// err is the first write error. Nothing can be appended after a partial frame.
 	err error
 }
 

@@ -17,7 +17,7 @@ type Unit struct {
 
 var errCut = fmt.Errorf("%w: a file of the spool has fewer bytes than were written", ErrDamaged)
 
-// readBuffer is what a unit is read by.
+// readBuffer is the buffer size for reading a unit.
 const readBuffer = 256 << 10
 
 // WriteTo copies the frames of the unit and verifies each checksum, so that a frame damaged on disk is never passed on.

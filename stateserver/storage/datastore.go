@@ -12,8 +12,8 @@ import (
 // DataStore is a directory of users' files, which connectors read and write. Unlike those of a [Storage], its files have any names, and
 // others may change them. Names are relative, with slashes. All methods may be called concurrently, and return the same kinds of errors as a Storage.
 type DataStore interface {
-	// List yields the files below dir ("" for all), in no order, and passes over hidden names. depth limits the elements of a name below dir;
-	// 0 means any number. An error that concerns one file comes with that file's name, and the listing can continue after it.
+	// List yields the files below dir ("" for all), in no order, and skips hidden names. depth limits the elements of a name below
+	// dir; 0 means any number. An error that concerns one file comes with that file's name, and the listing can continue after it.
 	List(ctx context.Context, dir string, depth int) iter.Seq2[DataFile, error]
 	// Stat describes a file, or fails with ErrNotFound, also for a directory.
 	Stat(ctx context.Context, name string) (DataFile, error)
@@ -70,7 +70,7 @@ type StagedFile struct {
 // PrivateDir is the directory of a data store in which sinks keep their own files.
 const PrivateDir = "_holdfast"
 
-// More kinds of errors, which only data stores have.
+// These kinds of errors occur only in data stores.
 var (
 	ErrChanged = errors.New("changed")
 	ErrExists  = errors.New("exists")

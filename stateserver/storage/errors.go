@@ -7,35 +7,35 @@ import (
 	"syscall"
 )
 
-// The kinds of errors, for errors.Is.
+// These are the kinds of errors, for errors.Is.
 var (
-	// ErrNotFound: the file, the bucket or the root is not there.
+	// ErrNotFound means that the file, the bucket or the root does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrAccessDenied: no right to do it, or wrong credentials.
+	// ErrAccessDenied means a missing permission or wrong credentials.
 	ErrAccessDenied = errors.New("access denied")
-	// ErrNoSpace: the disk or a quota is full.
+	// ErrNoSpace means that the disk or a quota is full.
 	ErrNoSpace = errors.New("no space left")
-	// ErrUnavailable: the storage does not answer, or not now. It may heal by itself.
+	// ErrUnavailable means that the storage does not respond. It may recover.
 	ErrUnavailable = errors.New("unavailable")
-	// ErrCorrupt: what is there is not what was written.
+	// ErrCorrupt means that the content differs from what was written.
 	ErrCorrupt = errors.New("corrupt")
-	// ErrInvalidName: a name or URL is malformed.
+	// ErrInvalidName means that a name or URL is malformed.
 	ErrInvalidName = errors.New("invalid name")
-	// ErrRefused: a directory outside of the allowed roots.
+	// ErrRefused means that a directory is outside the allowed roots.
 	ErrRefused = errors.New("refused")
-	// ErrUnknownScheme: a scheme that the node does not have.
+	// ErrUnknownScheme means that the node does not have the scheme.
 	ErrUnknownScheme = errors.New("unknown scheme")
-	// ErrNoFiles: the jobmanager storage holds no files.
+	// ErrNoFiles means that the storage is jobmanager, which holds no files.
 	ErrNoFiles = errors.New("storage takes no files")
-	// ErrRejected: the server refuses an option that the node's settings ask for.
+	// ErrRejected means that the server refuses an option in the node's settings.
 	ErrRejected = errors.New("rejected")
-	// ErrTooLarge: the content is more than the jobmanager storage takes in one handle.
+	// ErrTooLarge means that the content exceeds the jobmanager storage's limit for one handle.
 	ErrTooLarge = errors.New("too large")
-	// ErrContent: the content to be written is itself invalid.
+	// ErrContent means that the content to be written is itself invalid.
 	ErrContent = errors.New("wrong content")
 )
 
-// permanent are the kinds for which trying again is useless.
+// permanent lists the kinds that are not retried.
 var permanent = []error{
 	ErrNotFound, ErrAccessDenied, ErrNoSpace, ErrCorrupt, ErrInvalidName, ErrRefused, ErrUnknownScheme, ErrNoFiles, ErrTooLarge, ErrRejected,
 	ErrContent,
@@ -46,12 +46,12 @@ var permanent = []error{
 type Error struct {
 	Op     string // what was tried, as in "write"
 	URL    string // full: scheme, authority and path
-	Kind   error  // one of the kinds above; nil: not classified
+	Kind   error  // one of the kinds above, or nil if unclassified
 	Err    error  // the cause
 	Remedy string // what to do about it; may be empty
 }
 
-// Error is "OP URL: CAUSE; REMEDY".
+// Error returns "OP URL: CAUSE; REMEDY".
 func (e *Error) Error() string {
 	s := e.Op + " " + e.URL + ": "
 	switch {
@@ -96,7 +96,7 @@ func OSKind(err error) error {
 	}
 }
 
-// Permanent says whether trying again is useless.
+// Permanent reports whether a retry is useless.
 func Permanent(err error) bool {
 	for _, p := range permanent {
 		if errors.Is(err, p) {

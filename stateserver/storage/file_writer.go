@@ -15,7 +15,7 @@ type FileWriter struct {
 	tail []byte // the last tailSize bytes
 }
 
-// Create begins a file, as Storage.Create does.
+// Create starts a file, as Storage.Create does.
 func Create(ctx context.Context, s Storage, name string) (*FileWriter, error) {
 	w, err := s.Create(ctx, name)
 	if err != nil {
@@ -47,7 +47,7 @@ func (f *FileWriter) keepTail(p []byte) {
 // Size returns how many bytes were written.
 func (f *FileWriter) Size() int64 { return f.size }
 
-// Commit makes the file visible and gives its handle.
+// Commit makes the file visible and returns its handle.
 func (f *FileWriter) Commit() (FileHandle, error) {
 	if err := f.w.Commit(); err != nil {
 		return FileHandle{}, err

@@ -11,20 +11,19 @@ import (
 // default of execution.checkpointing.data-inline-threshold (20 kb).
 const DefaultInlineThreshold = 20 << 10
 
-// DefaultWorkers is how many files are read or looked for at a time.
+// DefaultWorkers is how many files are read or checked at a time.
 const DefaultWorkers = 4
 
-// DefaultMaxInline is the most that the jobmanager storage takes in one handle: 5 MiB, as in Flink's JobManagerCheckpointStorage.
+// DefaultMaxInline is the jobmanager storage's limit for one handle: 5 MiB, as in Flink's JobManagerCheckpointStorage.
 const DefaultMaxInline = 5 << 20
 
 // FileHandle refers to a committed file, and has the size and hashes that its content must match.
 type FileHandle struct {
-	Path   string // relative: to the job's directory, or to the savepoint's
+	Path   string // relative to the job's or the savepoint's directory
 	Size   int64  // bytes
 	SHA256 [sha256.Size]byte
-	// Tail is the last bytes of the file, up to tailSize. A format that ends in
-	// checksums of everything before is known by them without reading it whole.
-	// "" in a handle means that they are not known.
+	// Tail has the last bytes of the file, up to tailSize. If a format ends in checksums of its content, they identify the file
+	// without a full read. "" means unknown.
 	Tail string
 }
 

@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// HandleWriter writes the contents of one handle: they stay inline up to a
-// threshold, beyond it they become a file. It is used by one goroutine at a time.
+// HandleWriter writes the content of one handle. The content stays inline up to a threshold, and otherwise becomes a file. It is
+// not safe for concurrent use.
 type HandleWriter struct {
 	ctx       context.Context
 	s         Storage
 	name      string
 	threshold int64
-	maxInline int64 // of a storage without files; 0: it takes files
+	maxInline int64 // limit of a storage without files; 0 if it has files
 	inline    []byte
 	file      *FileWriter
 }
@@ -59,7 +59,7 @@ func (h *HandleWriter) write(p []byte) (int, error) {
 	return f.Write(p)
 }
 
-// Commit gives the handle; a file is durable and visible then.
+// Commit returns the handle. If the content is a file, that is now durable and visible.
 func (h *HandleWriter) Commit() (Handle, error) {
 	if h.file == nil {
 		return Handle{Inline: slices.Clip(h.inline)}, nil

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// jobManager is the storage that takes no files.
+// jobManager is the storage without files.
 type jobManager struct{ max int64 }
 
-// NewJobManager is Flink's JobManagerCheckpointStorage: no files; the handles carry
-// the bytes, at most maxInline each (DefaultMaxInline where it is 0 or less).
+// NewJobManager returns the equivalent of Flink's JobManagerCheckpointStorage. It has no files: each handle carries up to maxInline
+// bytes, or DefaultMaxInline if maxInline is not positive.
 func NewJobManager(maxInline int64) Storage {
 	if maxInline <= 0 {
 		maxInline = DefaultMaxInline
@@ -55,19 +55,19 @@ func (jobManager) DeleteUnfinished(context.Context, string, time.Time) (int, err
 
 func (jobManager) Close() error { return nil }
 
-// InlineOnly is a Storage that takes no files.
+// InlineOnly is a Storage without files.
 type InlineOnly interface {
-	// MaxInline is the most bytes of one handle.
+	// MaxInline returns the size limit of one handle.
 	MaxInline() int64
 }
 
-// Wrapper is a Storage in front of another.
+// Wrapper is a Storage that wraps another.
 type Wrapper interface {
-	// Unwrap is the storage behind it.
+	// Unwrap returns the wrapped storage.
 	Unwrap() Storage
 }
 
-// maxInlineOf returns the limit of a storage that takes no files, and 0 of any other.
+// maxInlineOf returns the limit of a storage without files, and 0 for any other.
 func maxInlineOf(s Storage) int64 {
 	for {
 		if i, ok := s.(InlineOnly); ok {

@@ -81,7 +81,7 @@ func parseLocation(raw, forbidden string) (Location, error) {
 	return l, nil
 }
 
-// isScheme: a letter, then letters, digits, +, - and dots, as RFC 3986 has it.
+// isScheme checks RFC 3986's syntax: a letter, then letters, digits, +, - and dots.
 func isScheme(s string) bool {
 	for i, c := range []byte(strings.ToLower(s)) {
 		letter := 'a' <= c && c <= 'z'

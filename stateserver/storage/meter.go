@@ -14,7 +14,7 @@ type Meter struct {
 	bytes, total, entries, others atomic.Uint64
 }
 
-// NewMeter returns a meter that begins now.
+// NewMeter returns a meter that starts now.
 func NewMeter() *Meter { return &Meter{began: time.Now()} }
 
 type meterKey struct{}
@@ -30,7 +30,7 @@ func MeterOf(ctx context.Context) *Meter {
 	return m
 }
 
-// Restart counts bytes and entries from 0 again. total is the number of bytes to expect, 0 if it is not known.
+// Restart resets bytes and entries to 0. total is the expected number of bytes, or 0 if it is unknown.
 func (m *Meter) Restart(total uint64) {
 	if m != nil {
 		m.others.Add(m.bytes.Swap(0) + m.entries.Swap(0))
@@ -66,7 +66,7 @@ type Reading struct {
 	Elapsed time.Duration
 }
 
-// Read returns what the meter shows.
+// Read returns the current reading.
 func (m *Meter) Read() Reading {
 	r := Reading{Bytes: m.bytes.Load(), TotalBytes: m.total.Load(), Entries: m.entries.Load(), Elapsed: time.Since(m.began)}
 	r.Steps = r.Bytes + r.Entries + m.others.Load()

@@ -8,19 +8,17 @@ import (
 	"strings"
 )
 
-// The names of Flink's layout below a job's directory.
+// These are the names in Flink's layout of a job's directory.
 const (
 	MetadataName = "_metadata"
 	SharedDir    = "shared"
 	TaskOwnedDir = "taskowned"
 )
 
-// maxName bounds a name as a whole: what S3 allows for a key, with room for the
-// prefix of the directory.
+// maxName limits a whole name to what S3 allows for a key, less space for the directory's prefix.
 const maxName = 768
 
-// maxElement bounds one element of a name, with room for what an unfinished file
-// has before its name.
+// maxElement limits one element of a name, leaving space for the prefix of an unfinished file.
 const maxElement = 220
 
 // CheckName refuses an invalid file name. A name consists of elements separated by slashes, each with 1 to 220 bytes of [A-Za-z0-9._=@+-] and

@@ -23,7 +23,7 @@ func Open(ctx context.Context, s Storage, h Handle) (io.ReadCloser, error) {
 	return &checkedReader{r: r, url: JoinURL(s.URL(), h.File.Path), want: *h.File, hash: sha256.New(), meter: MeterOf(ctx)}, nil
 }
 
-// ReadAll returns the checked contents of a handle.
+// ReadAll returns the verified content of a handle.
 func ReadAll(ctx context.Context, s Storage, h Handle) ([]byte, error) {
 	if h.File == nil {
 		return h.Inline, nil
@@ -36,14 +36,14 @@ func ReadAll(ctx context.Context, s Storage, h Handle) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// checkedReader hashes what it reads, and judges at the end.
+// checkedReader hashes what it reads, and verifies the hash at the end.
 type checkedReader struct {
 	r    io.ReadCloser
 	url  string
 	want FileHandle
 	size int64
 	hash hash.Hash
-	err  error // sticks: an error of the end stays one
+	err  error // sticky result of the verification
 
 	meter *Meter
 }
@@ -71,7 +71,7 @@ func corrupt(url, format string, args ...any) error {
 	return &Error{Op: "read", URL: url, Kind: ErrCorrupt, Err: fmt.Errorf(format, args...)}
 }
 
-// judge is io.EOF if the file is the one that was written.
+// judge returns io.EOF if the file matches its handle.
 func (c *checkedReader) judge() error {
 	switch {
 	case c.size < c.want.Size:

@@ -9,15 +9,14 @@ import (
 	"sync"
 )
 
-// skipAhead is up to which distance a ReaderAt reads on in its stream and throws
-// away, rather than asking for another range: about what a request costs.
+// skipAhead is the distance up to which a ReaderAt discards bytes from its stream instead of requesting another range. It is about
+// the cost of a request.
 const skipAhead = 256 << 10
 
-// ReaderAt is random access to the contents of a handle. It checks size and tail but
-// no hash: it is for contents that check their own parts. Reads in rising order share
-// one stream, so that going through a file in blocks is one request.
+// ReaderAt provides random access to the content of a handle. It checks size and tail but no hash, so it suits formats with their
+// own checksums. Reads at rising offsets share one stream, so reading a file block by block takes one request.
 //
-// It may be used concurrently, one read at a time.
+// It is safe for concurrent use, but serializes reads.
 type ReaderAt struct {
 	ctx  context.Context
 	s    Storage
@@ -98,7 +97,7 @@ func (r *ReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// tailAt returns a read that needs no request.
+// tailAt serves a read from the tail, without a request.
 func tailAt(p []byte, tail string) (int, error) {
 	n := copy(p, tail)
 	if n < len(p) {
@@ -127,7 +126,7 @@ func (r *ReaderAt) read(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// seek puts the stream at off: further in the same one, or with a new one.
+// seek moves to off, by skipping ahead in the stream or by opening a new one.
 func (r *ReaderAt) seek(off int64) error {
 	if r.stream != nil && r.at <= off && off-r.at <= skipAhead {
 		n, err := io.CopyN(io.Discard, r.stream, off-r.at)

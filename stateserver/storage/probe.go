@@ -37,10 +37,10 @@ func Probe(ctx context.Context, s Storage) error {
 
 var probeName = regexp.MustCompile(`^(probe|mark)-[0-9a-f]{16}$`)
 
-// IsProbe reports whether a file has a name that [Probe] or [PlantMark] gives.
+// IsProbe reports whether a file was named by [Probe] or [PlantMark].
 func IsProbe(name string) bool { return probeName.MatchString(name) }
 
-// markText is the contents of a mark.
+// markText is the content of a mark.
 const markText = "Holdfast looks whether every node sees this directory. The file may be deleted when no job starts.\n"
 
 // PlantMark writes a small file that other nodes look for with CheckMark. The caller deletes it by its name.
@@ -69,7 +69,7 @@ func write(ctx context.Context, s Storage, name string, contents []byte) (FileHa
 	if err != nil {
 		return FileHandle{}, err
 	}
-	defer func() { _ = w.Abort() }() // of no effect after Commit
+	defer func() { _ = w.Abort() }() // no effect after Commit
 	if _, err := w.Write(contents); err != nil {
 		return FileHandle{}, err
 	}

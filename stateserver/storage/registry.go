@@ -9,16 +9,15 @@ import (
 	"sync"
 )
 
-// Scheme makes storages of one scheme.
+// Scheme opens the storages of one URL scheme.
 type Scheme interface {
-	// Open gives the storage of a directory that is root or lies below it. It
-	// refuses (ErrRefused) what leads out of root in a way that names do not show,
-	// and what the scheme cannot mean (ErrInvalidName). The directory need not
-	// exist; the root must. ctx is that of the call alone.
+	// Open returns the storage of a directory at or below root. It returns ErrRefused for a path that leaves root in a way that its
+	// name does not show, and ErrInvalidName for one that the scheme cannot interpret. The root must exist, but the directory need
+	// not. ctx applies only to this call.
 	Open(ctx context.Context, root, dir Location) (Storage, error)
 }
 
-// Registry has the schemes and roots of a node. It may be used concurrently.
+// Registry has the schemes and roots of a node. It is safe for concurrent use.
 type Registry struct {
 	roots   Roots
 	schemes map[string]Scheme
@@ -27,7 +26,7 @@ type Registry struct {
 	calls map[string]*calls // by root
 }
 
-// NewRegistry makes a registry of schemes by name.
+// NewRegistry creates a registry of schemes by name.
 func NewRegistry(roots Roots, schemes map[string]Scheme) *Registry {
 	return &Registry{roots: roots, schemes: maps.Clone(schemes), calls: map[string]*calls{}}
 }

@@ -12,9 +12,9 @@ import (
 
 // RetryPolicy sets how long a failed call is retried. The zero value means DefaultRetry.
 type RetryPolicy struct {
-	Initial time.Duration // before the second try; it doubles, and each delay is shortened at random by up to a half
+	Initial time.Duration // delay before the second try; it doubles, and jitter shortens each delay by up to half
 	Max     time.Duration // the longest time between two tries
-	Elapsed time.Duration // no new try after this time since the first
+	Elapsed time.Duration // total time after which no new try starts
 }
 
 // DefaultRetry outlasts the restart of a server, but not an outage: it is better for a checkpoint to fail and be followed by the next one.
@@ -23,8 +23,7 @@ var DefaultRetry = RetryPolicy{Initial: 100 * time.Millisecond, Max: 5 * time.Se
 // NoRetry tries once.
 var NoRetry = RetryPolicy{Initial: 1, Max: 1, Elapsed: 1}
 
-// retry calls f until it succeeds, fails for good, or time is over; the error is
-// that of the last try.
+// retry calls f until it succeeds, fails permanently, or runs out of time. It returns the error of the last try.
 func retry[T any](ctx context.Context, p RetryPolicy, f func() (T, error)) (T, error) {
 	if p == (RetryPolicy{}) {
 		p = DefaultRetry
@@ -48,8 +47,7 @@ func retry[T any](ctx context.Context, p RetryPolicy, f func() (T, error)) (T, e
 	}
 }
 
-// Put writes one file by calling write, again from the beginning if it failed for
-// a reason that may pass.
+// Put writes one file by calling write, and starts over after a transient failure.
 func Put(ctx context.Context, s Storage, name string, p RetryPolicy, write func(io.Writer) error) (FileHandle, error) {
 	return retry(ctx, p, func() (FileHandle, error) {
 		w, err := Create(ctx, s, name)
@@ -63,7 +61,7 @@ func Put(ctx context.Context, s Storage, name string, p RetryPolicy, write func(
 	})
 }
 
-// PutHandle is Put with contents that stay inline up to a threshold.
+// PutHandle is like Put, but keeps the content inline up to a threshold.
 func PutHandle(ctx context.Context, s Storage, name string, threshold int64, p RetryPolicy, write func(io.Writer) error) (Handle, error) {
 	return retry(ctx, p, func() (Handle, error) {
 		w := CreateHandle(ctx, s, name, threshold)
@@ -74,7 +72,7 @@ func PutHandle(ctx context.Context, s Storage, name string, threshold int64, p R
 	})
 }
 
-// retrying is a storage whose calls are tried again.
+// retrying is a storage whose calls are retried.
 type retrying struct {
 	Storage
 	p RetryPolicy
@@ -102,7 +100,7 @@ func (r *retrying) Stat(ctx context.Context, name string) (FileInfo, error) {
 	return retry(ctx, r.p, func() (FileInfo, error) { return r.Storage.Stat(ctx, name) })
 }
 
-// List collects before it yields: a second try begins anew.
+// List collects all files before it yields any, because a retry starts over.
 func (r *retrying) List(ctx context.Context, dir string) iter.Seq2[FileInfo, error] {
 	return func(yield func(FileInfo, error) bool) {
 		all, err := retry(ctx, r.p, func() ([]FileInfo, error) { return ListAll(ctx, r.Storage, dir) })
@@ -132,7 +130,7 @@ func (r *retrying) DeleteUnfinished(ctx context.Context, dir string, before time
 	return retry(ctx, r.p, func() (int, error) { return r.Storage.DeleteUnfinished(ctx, dir, before) })
 }
 
-// resumedReader opens its file again where a read broke.
+// resumedReader reopens its file at the offset where a read failed.
 type resumedReader struct {
 	r            *retrying
 	ctx          context.Context
@@ -145,7 +143,7 @@ func (r *resumedReader) Read(p []byte) (int, error) {
 	n, err := r.read(p)
 	if n > 0 || err == nil || errors.Is(err, io.EOF) || Permanent(err) || r.ctx.Err() != nil {
 		if n > 0 && !errors.Is(err, io.EOF) {
-			err = nil // the next Read meets it again, if it is still there
+			err = nil // the next Read reports it if it persists
 		}
 		return n, err
 	}
@@ -184,7 +182,7 @@ func (r *resumedReader) read(p []byte) (int, error) {
 
 func (r *resumedReader) Close() error { return r.in.Close() }
 
-// ListAll is List as a slice.
+// ListAll returns the result of List as a slice.
 func ListAll(ctx context.Context, s Storage, dir string) ([]FileInfo, error) {
 	var all []FileInfo
 	for info, err := range s.List(ctx, dir) {

@@ -11,7 +11,7 @@ type Roots struct {
 	list []Location
 }
 
-// ParseRoots reads the URLs of roots.
+// ParseRoots parses the URLs of roots.
 func ParseRoots(urls []string) (Roots, error) { return parseRoots(urls, ParseLocation) }
 
 // ParseDataRoots is ParseRoots for users' files.
@@ -32,7 +32,7 @@ func parseRoots(urls []string, parse func(string) (Location, error)) (Roots, err
 // AnyRoot allows every directory. It is for tests, never for a node.
 func AnyRoot() Roots { return Roots{any: true} }
 
-// Find returns the innermost root above the directory. ErrRefused if there is none.
+// Find returns the innermost root above the directory, or ErrRefused.
 func (r Roots) Find(dir Location) (root Location, err error) {
 	if r.any {
 		return Location{Scheme: dir.Scheme, Authority: dir.Authority}, nil

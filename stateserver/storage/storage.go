@@ -7,68 +7,60 @@ import (
 	"time"
 )
 
-// Storage is one directory of files. Names are relative to it, with slashes, as
-// CheckName allows them; "" is the directory itself where a directory is asked
-// for.
+// Storage is one directory of files. Names are relative to it, use slashes, and must pass CheckName. Where a directory is expected,
+// "" means the storage's own.
 //
 // All methods may be called concurrently, and by several processes.
 //
 // # Consistency
 //
-// A file that was committed is seen by every later Open, Stat and List of every
-// process; a file that was deleted by none. Files are never changed: Create of a
-// name that exists replaces the file as a whole.
+// A committed file is visible to every later Open, Stat and List in every process, and a deleted file to none. Files are never
+// modified: Create with an existing name replaces the whole file.
 //
 // # Errors
 //
-// Each error is an *Error that names the operation and the full URL, of a kind
-// of errors.go. A context that ends ends the operation with its error.
+// Each error is an *Error with the operation, the full URL and one of the kinds in errors.go. When a context ends, the operation
+// fails with its error.
 type Storage interface {
 	// URL names the directory in messages and manifests, as in s3://bucket/prefix.
 	URL() string
 
-	// Create begins a file. Directories on the way are made. The file is invisible
-	// until Commit; ctx ends the whole writing, not only this call.
+	// Create starts a file, creating its directories. The file is invisible until Commit. ctx applies to all writes, not only to
+	// this call.
 	//
-	// ErrAccessDenied, ErrNoSpace, ErrUnavailable; ErrNoFiles where a storage
-	// takes none.
+	// It may return ErrAccessDenied, ErrNoSpace or ErrUnavailable. A storage without files returns ErrNoFiles.
 	Create(ctx context.Context, name string) (Writer, error)
 
-	// Open reads length bytes from offset on; a negative length means to the end.
-	// A range beyond the end is an error of kind ErrCorrupt, from Open or as late
-	// as the read that meets the end. ctx ends the whole reading.
+	// Open reads length bytes from offset; a negative length means to the end. A range beyond the end yields ErrCorrupt, either
+	// from Open or from the read that reaches the end. ctx applies to all reads.
 	//
 	// ErrNotFound.
 	Open(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error)
 
-	// Stat tells of a committed file. ErrNotFound, also for a directory.
+	// Stat describes a committed file. It returns ErrNotFound for a missing file or a directory.
 	Stat(ctx context.Context, name string) (FileInfo, error)
 
-	// List yields the committed files below dir, in all depths, in no order, with
-	// their names relative to the storage. A directory that does not exist has
-	// none. After an error nothing follows.
+	// List yields the committed files below dir recursively and in no order, with names relative to the storage. A missing
+	// directory has no files. An error ends the sequence.
 	List(ctx context.Context, dir string) iter.Seq2[FileInfo, error]
 
-	// Delete removes a file. One that does not exist is no error.
+	// Delete removes a file. A missing file is not an error.
 	Delete(ctx context.Context, name string) error
 
-	// DeleteAll removes the files that List yields for dir, unfinished files, and the
-	// directories that are empty then, dir included. A directory that does not exist is
-	// no error. Nobody may write below dir meanwhile. Use [DeleteOwn] where somebody else
-	// may have put files there.
+	// DeleteAll removes the files that List yields for dir, unfinished files, and the directories that are empty then, dir
+	// included. A missing directory is not an error. Nobody may write below dir meanwhile. Use [DeleteOwn] where somebody else may
+	// have put files there.
 	DeleteAll(ctx context.Context, dir string) error
 
-	// DeleteUnfinished removes what writers that are gone left below dir: unfinished
-	// files last written before the given time, by the clock of the storage. It
-	// tells how many.
+	// DeleteUnfinished removes the unfinished files below dir that were last written before the given time, by the storage's clock.
+	// It returns their number.
 	DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error)
 
-	// Close lets go of connections. Writers and readers must be done.
+	// Close releases the connections. All writers and readers must be done.
 	Close() error
 }
 
-// Writer writes one file. It is used by one goroutine at a time, and ended by
-// Commit or Abort, once.
+// Writer writes one file, and ends with one call of Commit or Abort. It is not safe for concurrent use.
 type Writer interface {
 	io.Writer
 
@@ -76,8 +68,7 @@ type Writer interface {
 	// whether the file is visible; if so, it is complete.
 	Commit() error
 
-	// Abort gives the file up. After Commit it does nothing, so that it can be
-	// deferred.
+	// Abort discards the file. After Commit it does nothing, so that it can be deferred.
 	Abort() error
 }
 

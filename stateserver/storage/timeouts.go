@@ -10,41 +10,38 @@ import (
 	"time"
 )
 
-// Every call of a storage has a deadline that holds although the library of the scheme
-// knows no contexts, or the kernel waits for a mount whose server is gone. A call that is
-// given up continues in its goroutine until the library returns; what it opened is
-// closed then.
+// Every storage call has a deadline, even if the scheme's library takes no contexts or the kernel waits for a mount whose server is
+// gone. An abandoned call continues in its goroutine until the library returns, and then closes what it opened.
 
 const (
-	// callLimit bounds a call that moves little: a request, or a buffer of a file.
+	// callLimit is the deadline of a small call: one request, or one buffer of a file.
 	callLimit = 2 * time.Minute
-	// wholeLimit bounds a call whose work grows with what is there: Commit and DeleteAll.
+	// wholeLimit is the deadline of calls whose work grows with the data: Commit and DeleteAll.
 	wholeLimit = 10 * time.Minute
 	// partingLimit is how long a call may take to return after its context has ended.
 	partingLimit = 250 * time.Millisecond
-	// maxHanging is how many given up calls to one root may be in their library: each
-	// holds a goroutine, and those to a mount a thread.
+	// maxHanging limits the abandoned calls to one root that are still running. Each holds a goroutine, and on a mount also a
+	// thread.
 	maxHanging = 100
 	// pieceSize is the most that one call reads or writes.
 	pieceSize = 256 << 10
 )
 
-// calls are those to one root.
+// calls tracks the calls to one root.
 type calls struct{ hanging atomic.Int32 }
 
-// call is one call: what to do, and how long it may take.
+// call is a function with its deadline.
 type call[T any] struct {
 	op, url string
 	limit   time.Duration
 	do      func() (T, error)
-	// late gets the result of a call that was given up, in its goroutine; nil: nobody.
+	// late receives the result of an abandoned call, in its goroutine. It may be nil.
 	late func(T, error)
-	// parting calls end something, and are made however many hang.
+	// parting calls release something, and are made even beyond maxHanging.
 	parting bool
 }
 
-// run waits for a call, for its limit and until ctx ends. givenUp says that it still
-// runs.
+// run waits until a call returns, its deadline passes or ctx ends. givenUp reports that the call is still running.
 func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool, err error) {
 	if n := all.hanging.Load(); n >= maxHanging && !c.parting {
 		return out, false, &Error{
@@ -74,7 +71,7 @@ func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool
 		return r.v, false, r.err
 	case <-timer.C:
 	case <-ctx.Done():
-		// A library that minds its context returns now, and tidies up before.
+		// Give a library that honors its context time to clean up and return.
 		timer.Reset(partingLimit)
 		select {
 		case r := <-done:
@@ -98,13 +95,13 @@ type bounded struct {
 	all *calls
 }
 
-// Unwrap returns the storage behind it.
+// Unwrap returns the wrapped storage.
 func (b *bounded) Unwrap() Storage { return b.s }
 
 // URL implements [Storage].
 func (b *bounded) URL() string { return b.s.URL() }
 
-// one returns a call that is over when it returns.
+// one runs a call that leaves nothing open.
 func one[T any](ctx context.Context, b *bounded, op, name string, limit time.Duration, do func(ctx context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -145,14 +142,14 @@ func (b *bounded) Close() error {
 	return err
 }
 
-// listed is what one step of a listing gives.
+// listed is the result of one step of a listing.
 type listed struct {
 	info FileInfo
 	err  error
 	more bool
 }
 
-// List implements [Storage]. Each step has a deadline, not the whole.
+// List implements [Storage]. The deadline applies to each step.
 func (b *bounded) List(ctx context.Context, dir string) iter.Seq2[FileInfo, error] {
 	return func(yield func(FileInfo, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -189,7 +186,7 @@ func (b *bounded) Create(ctx context.Context, name string) (Writer, error) {
 		do: func() (Writer, error) { return b.s.Create(ctx, name) },
 		late: func(w Writer, err error) {
 			if err == nil {
-				_ = w.Abort() // what is left is found by its age
+				_ = w.Abort() // any remainder is later deleted by its age
 			}
 		},
 	})
@@ -200,8 +197,8 @@ func (b *bounded) Create(ctx context.Context, name string) (Writer, error) {
 	return &boundedWriter{b: b, name: name, ctx: ctx, cancel: cancel, w: w}, nil
 }
 
-// boundedWriter has its own copy of what a call writes: one that was given up still
-// reads it while its caller has other bytes there.
+// boundedWriter copies the bytes of each write, because an abandoned call may still read them after the caller has reused its
+// buffer.
 type boundedWriter struct {
 	b      *bounded
 	name   string
@@ -209,7 +206,7 @@ type boundedWriter struct {
 	cancel context.CancelFunc
 	w      Writer
 	piece  []byte
-	gone   error // set: a call was given up, and ends w when it returns
+	gone   error // set if a call was abandoned; that call ends w when it returns
 }
 
 func (w *boundedWriter) run(c call[int]) (int, error) {
@@ -247,7 +244,7 @@ func (w *boundedWriter) Commit() error {
 	return err
 }
 
-// Abort implements [Writer]. It is waited for only for as long as somebody needs the file.
+// Abort implements [Writer]. It waits only while the writer's context lasts.
 func (w *boundedWriter) Abort() error {
 	if w.gone != nil {
 		return nil
@@ -276,9 +273,8 @@ func (b *bounded) Open(ctx context.Context, name string, offset, length int64) (
 	return &boundedReader{b: b, name: name, ctx: ctx, cancel: cancel, in: in}, nil
 }
 
-// boundedReader reads into bytes of its own, which a call that was given up may still
-// fill. A call takes more than is asked for, and more each time: handing over to another
-// goroutine costs about as much as a small read.
+// boundedReader reads into its own buffer, which an abandoned call may still fill. It reads ahead by growing amounts, because a
+// handover to another goroutine costs about as much as a small read.
 type boundedReader struct {
 	b      *bounded
 	name   string
@@ -286,9 +282,9 @@ type boundedReader struct {
 	cancel context.CancelFunc
 	in     io.ReadCloser
 	piece  []byte
-	rest   []byte // of piece, not yet given to the caller
-	after  error  // of the call that filled piece, told after rest
-	gone   error  // set: a call was given up, and closes in when it returns
+	rest   []byte // the part of piece not yet returned
+	after  error  // error of the call that filled piece, returned after rest
+	gone   error  // set if a call was abandoned; that call closes in when it returns
 }
 
 // Read implements io.Reader.
@@ -305,12 +301,12 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 	}
 	err := r.after
 	if !errors.Is(err, io.EOF) {
-		r.after = nil // the next call meets it again, if it is still there
+		r.after = nil // the next call reports it if it persists
 	}
 	return n, err
 }
 
-// fill reads the next piece. The error is that of a call that was given up.
+// fill reads the next piece. It returns an error only if the call was abandoned.
 func (r *boundedReader) fill(want int) error {
 	if r.gone != nil {
 		return r.gone

@@ -10,13 +10,13 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// lookEvery is how often the leader looks for checkpoints that were decided. A job remembers its last ten.
+// lookEvery is how often the leader polls for decided checkpoints. A job remembers its last ten.
 const lookEvery = 100 * time.Millisecond
 
 // Node is the part of a node that a tracer depends on.
 type Node interface {
 	IsLeader() bool
-	// Read is of what the log has made here so far.
+	// Read gives access to the state that this node has applied.
 	Read(fn func(view *coordinator.View, k *keyed.Store))
 }
 
@@ -46,15 +46,15 @@ func (t *Tracer) Follow(ctx context.Context, node Node) {
 	}
 }
 
-// progress has the newest checkpoint that was traced, by the id of each job. nil: the node has just begun to lead.
+// progress has the newest traced checkpoint of each job, by job id. It is nil if the node has just become leader.
 type progress map[string]uint64
 
-// advance finds the checkpoints that were decided since the last look.
+// advance finds the checkpoints that were decided since the last call.
 func (p progress) advance(view *coordinator.View) (next progress, due []interval) {
 	next = progress{}
 	for _, s := range view.Summaries() {
 		id, last := s.JobId, p[s.JobId]
-		if p == nil { // what was completed before is the last leader's
+		if p == nil { // earlier checkpoints belong to the previous leader
 			last = s.LatestCompletedCheckpoint
 		}
 		if s.LatestCompletedCheckpoint > last || isDecided(view.Checkpoint(id, last+1)) {
@@ -65,7 +65,7 @@ func (p progress) advance(view *coordinator.View) (next progress, due []interval
 		next[id] = max(last, s.LatestCompletedCheckpoint)
 	}
 	for id, last := range p {
-		if _, listed := next[id]; !listed { // another one has taken over, at a last checkpoint
+		if _, listed := next[id]; !listed { // a successor job took over at a final checkpoint
 			due = append(due, after(view, id, last)...)
 		}
 	}

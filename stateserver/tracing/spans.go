@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// maxSplits bounds the splits that a span lists.
+// maxSplits limits the splits that a span lists.
 const maxSplits = 100
 
 func count(name string, n uint64) attribute.KeyValue { return attribute.Int64(name, int64(n)) }
@@ -36,13 +36,14 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// interval is a checkpoint that is decided, with the completed one before it, where its records begin. That may be nil.
+// interval is a decided checkpoint together with the previous completed one, where its records begin. The previous one may be nil.
 type interval struct {
 	job          *holdfastv1.JobDescription
 	this, before *holdfastv1.Checkpoint
 }
 
-// began returns when the first record of a subtask could have come, and the acknowledgement of that cut if there is one.
+// began returns the earliest time at which a subtask's first record could have arrived, and the acknowledgement of that cut, if
+// any.
 func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask uint64) (time.Time, *holdfastv1.SubtaskAck) {
 	if was := earlierAcks[subtask]; was != nil {
 		_, cut := barrierAndCut(i.before, was)
@@ -51,7 +52,7 @@ func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask u
 	return i.start(), nil
 }
 
-// start returns when the checkpoint before began, or would have.
+// start returns when the previous checkpoint began, or would have begun.
 func (i interval) start() time.Time {
 	if i.before != nil {
 		return time.UnixMilli(i.before.TriggeredMs)
@@ -59,7 +60,7 @@ func (i interval) start() time.Time {
 	return time.UnixMilli(max(i.this.TriggeredMs-int64(i.job.Spec.GetCheckpoint().GetIntervalMs()), i.job.Summary.CreatedMs))
 }
 
-// checkpoint makes the root of a trace, and the spans of the subtasks that have acknowledged.
+// checkpoint creates the root span, and the spans of the subtasks that have acknowledged.
 func (t *Tracer) checkpoint(i interval) {
 	c := i.this
 	at := place{jobID: i.job.Summary.JobId, checkpoint: c.Id}

@@ -1,9 +1,9 @@
-// Package tracing sends traces by OpenTelemetry: one for each checkpoint, from the first poll of the records that it covers
-// to the commit of their output.
+// Package tracing exports OpenTelemetry traces. Each checkpoint has one, from the first poll of its records to the commit of their
+// output.
 //
-// Nothing travels with records, and programs know nothing of it. The leader makes its spans of what subtasks acknowledged;
-// the node that publishes a sink adds the commit. Both compute the ids from job and checkpoint, and so agree on the trace and
-// on whether it is sampled. Price: the time between two cuts is one span, however many polls it has.
+// Records carry no trace context, and programs are not involved. The leader builds its spans from the subtasks' acknowledgements,
+// and the node that publishes a sink adds the commit. Both derive the ids from job and checkpoint, so they agree on the trace and
+// its sampling. In return, the time between two cuts is a single span, however many polls it has.
 package tracing
 
 import (
@@ -24,21 +24,21 @@ import (
 )
 
 const (
-	// maxQueued bounds the spans that wait for the collector; more are dropped.
+	// maxQueued limits the spans that wait for the collector; more are dropped.
 	maxQueued = 16384
-	// sendPause is how long a span waits for others.
+	// sendPause is how long a span waits to be batched with others.
 	sendPause = time.Second
-	// closeWait is how long a node that stops tries to send what is left.
+	// closeWait is how long a stopping node tries to send the remaining spans.
 	closeWait = time.Second
 )
 
-// Tracer makes the spans of one node. It is safe for concurrent use. A nil one does nothing.
+// Tracer creates the spans of one node. It is safe for concurrent use. A nil Tracer does nothing.
 type Tracer struct {
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
 }
 
-// New makes a tracer that sends to a collector, which need not be there yet. It is nil if there is no endpoint.
+// New creates a tracer that exports to a collector, which need not be running yet. It returns nil if there is no endpoint.
 func New(cfg config.Tracing, nodeName string, log *slog.Logger) (*Tracer, error) {
 	if cfg.Endpoint == "" {
 		return nil, nil
@@ -74,7 +74,7 @@ func (t *Tracer) Close() {
 	_ = t.provider.Shutdown(ctx) // the exporter has logged why
 }
 
-// loggedExporter says in the node's log when the collector goes and comes. One goroutine calls it.
+// loggedExporter logs when the collector becomes unreachable and when it recovers. One goroutine calls it.
 type loggedExporter struct {
 	sdktrace.SpanExporter
 	log     *slog.Logger
@@ -94,7 +94,7 @@ func (e *loggedExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadO
 	return nil
 }
 
-// place names a span: its checkpoint, and what it is in that. The root has no part.
+// place identifies a span by its checkpoint and its part of the trace. The root has no part.
 type place struct {
 	jobID      string
 	checkpoint uint64
@@ -109,7 +109,7 @@ func (p place) ids() (t trace.TraceID, s trace.SpanID) {
 
 type placeKey struct{}
 
-// computedIDs takes the ids of a span from the place in its context.
+// computedIDs derives the ids of a span from the place in its context.
 type computedIDs struct{}
 
 // NewIDs implements [sdktrace.IDGenerator].

@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// placeBytes is the size of a key that is a place in the list of an operator state.
+// placeBytes is the size of a key that is an index in the list of an operator state.
 const placeBytes = 8
 
 // Decoder makes the entries of one state readable. It is not safe for concurrent use.
@@ -25,7 +25,7 @@ type Decoder struct {
 	Value *holdfastv1.StateDescriptor
 	// OperatorState is nil for keyed state.
 	OperatorState *holdfastv1.OperatorStateDescriptor
-	// KeyType is the type of the keys in the job, or "" if that is unknown. KeysAs is a type that a person has chosen instead.
+	// KeyType is the type of the keys in the job, or "" if that is unknown. KeysAs is a type that the user has chosen instead.
 	KeyType, KeysAs string
 
 	layout *window.Layout
@@ -70,12 +70,12 @@ func (d *Decoder) HasTimers() bool {
 	return d.Value.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS
 }
 
-// ServesTimers reports whether the state has timers, or the records that wait for them. It is shown only to those who ask for it by name.
+// ServesTimers reports whether the state has timers, or the records that wait for them. It is shown only when requested by name.
 func (d *Decoder) ServesTimers() bool {
 	return d.HasTimers() || d.Value.GetName() == coordinator.WaitingForTimers
 }
 
-// HasPlaces reports whether the keys are places in the lists of subtasks.
+// HasPlaces reports whether the keys are indexes in the lists of subtasks.
 func (d *Decoder) HasPlaces() bool {
 	return d.OperatorState != nil && d.OperatorState.GetMode() != holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
@@ -96,7 +96,7 @@ type Entry struct {
 	// KeyProblem and ValueProblem say why the key or the value is shown as bytes.
 	KeyProblem   string `json:"key_problem,omitempty"`
 	ValueProblem string `json:"value_problem,omitempty"`
-	// Timer takes the place of the value in a state of timers.
+	// Timer replaces the value in a state of timers.
 	*Timer
 }
 
@@ -180,7 +180,7 @@ func (d *Decoder) TypedAs() string {
 	return cmp.Or(d.KeysAs, String)
 }
 
-// EncodeKey encodes a key that a person has typed.
+// EncodeKey encodes a key that a user has typed.
 func (d *Decoder) EncodeKey(text string) ([]byte, error) {
 	if !d.HasPlaces() {
 		return Encode(d.TypedAs(), text)

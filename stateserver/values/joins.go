@@ -20,7 +20,7 @@ const (
 	tableRead = "the table to be read to its end"
 )
 
-// holdsValues reports whether a state of a window or a join is one of those that keep values one by one.
+// holdsValues reports whether a state of a window or a join stores individual values.
 func holdsValues(d *holdfastv1.StateDescriptor) bool {
 	return d.GetKind() == holdfastv1.StateKind_STATE_KIND_MAP && !d.GetOnlyIfRestored() &&
 		slices.Contains([]string{window.ElementsState, window.LeftState, window.RightState, unmatchedState}, d.GetName())
@@ -67,7 +67,7 @@ func (d *Decoder) keptValue(e statevalue.Entry) (Map, error) {
 	}
 }
 
-// awaited says what a value with a timestamp is kept for.
+// awaited describes what a value with a timestamp is waiting for.
 func (d *Decoder) awaited(at Time) Remark {
 	switch defined := d.Operator.Definition; defined.Kind {
 	case holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:

@@ -46,7 +46,7 @@ func (t Time) InCalendar() bool {
 	return year >= 0 && year <= 9999
 }
 
-// String returns the time by RFC 3339, or as a number if no calendar has it.
+// String returns the time in RFC 3339, or as a number if its year does not have four digits.
 func (t Time) String() string {
 	if !t.InCalendar() {
 		return strconv.FormatInt(int64(t), 10)

@@ -22,7 +22,7 @@ type Map []MapEntry
 // MapEntry is one entry of a Map.
 type MapEntry struct{ Key, Value any }
 
-// MarshalJSON makes an object, whose names are the keys as text.
+// MarshalJSON encodes the map as an object, with the keys as text.
 func (m Map) MarshalJSON() ([]byte, error) {
 	var b bytes.Buffer
 	b.WriteByte('{')
@@ -71,7 +71,7 @@ func (m Map) String() string {
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 
-// element is text in a list or map, quoted so that it ends where it ends.
+// element formats an element of a list or map. Text is quoted so that its end is unambiguous.
 func element(v any) string {
 	if s, ok := v.(string); ok {
 		return fmt.Sprintf("%q", s)
@@ -112,7 +112,8 @@ func DecodeState(d *holdfastv1.StateDescriptor, raw []byte) (any, Updated, error
 	return v, Updated{moment(at)}, err
 }
 
-// decodeVersioned is Decode by the type that a value was written with: where a state has migrations its version comes first.
+// decodeVersioned decodes a value by the type that it was written with. In a state with migrations, each value starts with its
+// version.
 func decodeVersioned(d *holdfastv1.StateDescriptor, raw []byte) (any, error) {
 	typ := d.GetType()
 	if len(d.GetMigrates()) > 0 {

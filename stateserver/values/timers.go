@@ -11,7 +11,7 @@ import (
 
 // Timer is a decoded timer, without its key.
 type Timer struct {
-	// Time is empty if no calendar has it.
+	// Time is empty if its year does not have four digits.
 	Time   string `json:"time,omitempty"`
 	TimeMs int64  `json:"time_ms"`
 	Name   string `json:"name,omitempty"`

@@ -16,8 +16,7 @@ import (
 	"unicode/utf8"
 )
 
-// The declared types. "proto:<full name>" is shown as Bytes: nobody here knows
-// the message.
+// These are the declared types. "proto:<full name>" is shown as Bytes, because the message's schema is unknown here.
 const (
 	Bytes   = "bytes"
 	String  = "string"
@@ -38,7 +37,7 @@ func Known(typ string) bool {
 	return false
 }
 
-// Encode reads text as typ. Bytes are hexadecimal digits.
+// Encode parses text as typ. Bytes are hexadecimal digits.
 func Encode(typ, text string) ([]byte, error) {
 	switch typ {
 	case Bytes:
@@ -128,7 +127,7 @@ func misfit(typ string, raw []byte) error {
 	return fmt.Errorf("%d bytes are not a valid %s", len(raw), typ)
 }
 
-// NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so there it is a text.
+// NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so it is encoded as a string.
 type NotFinite string
 
 // Hex is bytes as hexadecimal digits.
@@ -156,8 +155,7 @@ func exactValue(text json.RawMessage) any {
 	return json.RawMessage(pythonScalar.ReplaceAllFunc(text, func(object []byte) []byte { return object[bytes.IndexByte(object, ':')+1 : len(object)-1] }))
 }
 
-// Text prints a decoded value in a table cell: text as it is where it is
-// printable, else quoted.
+// Text formats a decoded value for a table cell. Text is quoted only if it is not printable.
 func Text(v any) string {
 	switch v := v.(type) {
 	case string:

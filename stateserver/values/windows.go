@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// form is the way in which a state stores accumulators. The name of the state tells it (docs/protocol.md, 16.2).
+// form is the way in which a state stores accumulators. The state's name identifies it (docs/protocol.md, 16.2).
 type form int
 
 const (

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// Alignment must not stop a job. So nobody waits by what was said more than believed ago, nor for a source whose time has not moved
-// for stalled, although it was not made to wait: its broker may be away, or what it emits may wait for those that wait for it.
+// Alignment must never stop a job. Members therefore ignore reports older than believed. They also ignore a source whose time has
+// not advanced for the duration stalled although it was not paused: its broker may be down, or its output may be waiting for the
+// members that wait for it.
 const believed, stalled = 3 * time.Second, 10 * time.Second
 
 // Member is a source subtask of an alignment group.
 type Member struct {
 	drift time.Duration
-	// slowest is the time of the slowest of the group, as it was heard.
+	// slowest is the last reported time of the group's slowest member.
 	slowest int64
 	heard   time.Time
-	// mark is its own, which it has had since a time, or was made to wait with until then.
+	// mark is the member's own event time. since is when it last changed, or the member was last paused.
 	mark  Mark
 	since time.Time
 }
@@ -49,7 +50,8 @@ func (m *Member) Time(now time.Time) int64 {
 // Group names an alignment group.
 type Group struct{ JobID, Name string }
 
-// Groups knows the slowest member of each group, by what hosts report. The zero Groups is ready. It is for one goroutine at a time.
+// Groups tracks the slowest member of each group from the hosts' reports. The zero value is ready to use. It is not safe for
+// concurrent use.
 type Groups struct{ hosts map[string]report }
 
 type report struct {

@@ -2,18 +2,19 @@ package watermark
 
 import "time"
 
-// dataTime is the least time that the records of several inputs have shown (rule T2 of docs/model/README.md). The clock does not move it.
+// dataTime is the least time that the records of several inputs have shown (rule T2 of docs/model/README.md). The clock does not
+// advance it.
 type dataTime struct {
 	at         int64
 	maxIdleLag time.Duration
-	// busy is a clock that runs only while inputs deliver records, so that a pause of all of them is the silence of none. heard has
-	// its reading at the last delivery of each input.
+	// busy is a clock that runs only while inputs deliver records, so that a pause of all inputs does not count as silence of any.
+	// heard has its reading at each input's last delivery.
 	busy  time.Duration
 	heard []time.Duration
 	last  time.Time
 }
 
-// pauseParts bounds what one gap between deliveries adds to dataTime.busy: this part of the longest silence.
+// pauseParts limits what one gap between deliveries adds to dataTime.busy, to this fraction of the longest silence.
 const pauseParts = 5
 
 func (d *dataTime) delivered(input int, now time.Time) {

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// follower is what a source knows that reads what a sink of its job writes. The time of the sink is that of the source once it has
-// read as far as the sink had written then.
+// follower is the state of a source that reads what a sink of the same job writes. The source reaches a time of the sink once it
+// has read everything that the sink had written by then.
 type follower struct {
-	// written is over the subtasks of the sink; nil before anything is known of them.
+	// written is the minimum over the sink's subtasks; nil until they have reported.
 	written *Least
-	// ahead are times of the sink that the source has yet to reach, the earliest first. The end of time is not among them: the topic has
-	// an end of its own.
+	// ahead lists the times of the sink that the source has yet to reach, earliest first. It never has the end of time, because the
+	// topic has its own end.
 	ahead []Mark
 }
 
-// mostAheadMarks bounds follower.ahead, for a source that lags by very many checkpoints.
+// mostAheadMarks limits follower.ahead for a source that lags by very many checkpoints.
 const mostAheadMarks = 4096
 
 // Follow makes the source take its time from a sink, and ignore the timestamps of records.
@@ -30,7 +30,7 @@ func (s *Source) Written(marks []Mark, now time.Time) {
 			f.written.KeepDataTime(None, s.strategy.MaxIdleLag)
 		}
 	}
-	for i, m := range marks { // all at once: none is idle before another one
+	for i, m := range marks { // set all first, so that none becomes idle before another
 		if f.written.put(i, m) && !m.Idle {
 			f.written.Delivered(i, now)
 		}
@@ -65,7 +65,7 @@ func (s *Source) AtEnd() int64 {
 	return None
 }
 
-// sinkIdle reports whether nothing is on its way from the sink.
+// sinkIdle reports whether no records from the sink are in flight.
 func (s *Source) sinkIdle() bool {
 	return s.follows.written != nil && s.follows.written.Mark().Idle && s.AtEnd() == None
 }

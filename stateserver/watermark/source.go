@@ -6,17 +6,18 @@ import (
 
 // Strategy says how watermarks are derived from the records of a source.
 type Strategy struct {
-	// Delay is by how much a record may be older than one before it.
+	// Delay is how much older a record may be than an earlier one.
 	Delay time.Duration
-	// A split that has been read to its end for Idle holds back nothing. After Quiet time continues at the clock's pace; 0: never.
+	// A split that has been at its end for Idle no longer holds back the watermark. After Quiet, time advances with the clock; 0
+	// means never.
 	Idle, Quiet time.Duration
-	// Settle is how long all splits must have been at their ends until time moves to the newest of them; 0: it never does.
+	// Settle is how long all splits must be at their ends before time advances to the newest of them; 0 means never.
 	Settle time.Duration
-	// MaxIdleLag is how long a silent split holds data time while others deliver; 0: data time is the watermark.
+	// MaxIdleLag is how long a silent split holds back data time while others deliver. If 0, data time equals the watermark.
 	MaxIdleLag time.Duration
-	// Strict lets timestamps count that are ahead of the clock.
+	// Strict makes timestamps count even if they are ahead of the clock.
 	Strict bool
-	// Loads is set for a table: time stands still until the client has reported its splits.
+	// Loads is set for a table. Time does not advance until the client has reported its splits.
 	Loads bool
 	// Lists is set for a source that finds its input by listing files, and Interval is the time between two listings.
 	Lists    bool
@@ -26,7 +27,7 @@ type Strategy struct {
 // mostAhead is how far a timestamp may be ahead of the clock and still move time.
 const mostAhead = 24 * time.Hour
 
-// pace is how often time is looked at that goes on with the clock.
+// pace is how often time is recomputed while it advances with the clock.
 const pace = 500 * time.Millisecond
 
 // Source computes the watermark of a source subtask from the progress of its splits.
@@ -39,15 +40,15 @@ type Source struct {
 	loading bool
 	// woke is when the first record came after all splits had been idle.
 	woke time.Time
-	// follows is nil where time is made of timestamps.
+	// follows is nil if time is derived from timestamps.
 	follows *follower
 }
 
 type split struct {
-	// read is the highest timestamp that was processed, and newest the highest one that moves time. None: there is none.
+	// read is the highest timestamp that was processed, and newest the highest one that advances time. Both may be None.
 	read, newest int64
-	// shown is the newest timestamp for data time, in which one that was ahead of the clock counts as the moment when it was read.
-	// reported is what the client last said of it.
+	// shown is the newest timestamp for data time. A timestamp ahead of the clock counts as the moment when it was read. reported
+	// is the client's last report of it.
 	shown, reported int64
 	atEnd, vacant   bool
 	since           time.Time // when it was read to its end
@@ -63,7 +64,7 @@ func NewSource(s Strategy, from Mark) *Source {
 	return &Source{strategy: s, least: least, loading: s.Loads}
 }
 
-// Add adds a split of which nothing is known.
+// Add adds a split whose progress is unknown.
 func (s *Source) Add() {
 	s.splits = append(s.splits, split{read: None, newest: None, shown: None, reported: None})
 	s.least.Add(Input{})
@@ -78,21 +79,21 @@ func (s *Source) Restore(newest int64, now time.Time) {
 	}
 	x := &s.splits[len(s.splits)-1]
 	x.read = newest
-	if !s.strategy.Lists { // else the snapshot may be from the middle of a listing
+	if !s.strategy.Lists { // otherwise the snapshot may be from the middle of a listing
 		x.newest, x.shown = newest, None+1
 	}
 }
 
-// Splits counts those that were added.
+// Splits returns the number of splits.
 func (s *Source) Splits() int { return len(s.splits) }
 
-// Newest returns the highest timestamp of a split, None if no record was processed.
+// Newest returns the highest timestamp of a split, or None if no record was processed.
 func (s *Source) Newest(i int) int64 { return s.splits[i].read }
 
 // Progress is how far a split has been read.
 type Progress struct {
-	// Newest is the highest timestamp of what was processed, None for nothing. In Shown, timestamps that were ahead of the clock count as
-	// the moment when they were read.
+	// Newest is the highest timestamp that was processed, or None. In Shown, timestamps that were ahead of the clock count as the
+	// moment when they were read.
 	Newest, Shown int64
 	// AtEnd is set if all of the split is read.
 	AtEnd bool
@@ -127,10 +128,10 @@ func (s *Source) Told(i int, p Progress, now time.Time) {
 	s.loading = false
 }
 
-// Wake ends a silence before the progress of the splits is known.
+// Wake ends an idle period before the progress of the splits is known.
 func (s *Source) Wake(now time.Time) { s.woke = now }
 
-// idle reports whether no split has had anything for long enough.
+// idle reports whether all splits have been silent for long enough.
 func (s *Source) idle(now time.Time) bool {
 	for i := range s.splits {
 		if !s.splits[i].idle(s.strategy, now) {
@@ -140,10 +141,10 @@ func (s *Source) idle(now time.Time) bool {
 	return true
 }
 
-// waits returns how long time stands still yet after a silence. Whatever ended that may have brought records to all splits, here and in other
-// subtasks, and the split that is read first must not make those of the others late.
+// waits returns how much longer time is held after an idle period. New records may have arrived in all splits, here and in other
+// subtasks, and the split that is read first must not make the others' records late.
 func (s *Source) waits(now time.Time) time.Duration {
-	if s.strategy.Strict && s.strategy.Lists { // vacant splits wake although the idleness may be endless
+	if s.strategy.Strict && s.strategy.Lists { // vacant splits wake up even if the idle timeout is infinite
 		return 0
 	}
 	return max(s.woke.Add(s.strategy.Idle/2).Sub(now), 0)
@@ -186,8 +187,8 @@ func (s *Source) Mark(now time.Time) Mark {
 		standing.Vacant = standing.Idle && s.follows.written.Mark().Vacant
 		return standing
 	}
-	for i := range s.splits { // all at once: none is idle before another one
-		// The clock's pace is taken back where a record comes that is older.
+	for i := range s.splits { // set all first, so that none becomes idle before another
+		// An older record undoes the advance by the clock.
 		s.least.inputs[i] = s.splits[i].mark(s.strategy, now)
 	}
 	if s.waits(now) > 0 {
@@ -224,7 +225,7 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 	}
 	soon(s.waits(now))
 	for _, x := range s.splits {
-		if x.newest > now.UnixMilli() && !s.strategy.Strict { // its time goes on with the clock
+		if x.newest > now.UnixMilli() && !s.strategy.Strict { // its time advances with the clock
 			soon(pace)
 		}
 		if !x.atEnd {
@@ -253,12 +254,12 @@ func (x *split) silence(s Strategy, now time.Time) time.Duration {
 	return now.Sub(x.since) - s.Interval
 }
 
-// idle reports whether everything of a split has been read for long enough.
+// idle reports whether a split has been at its end for long enough.
 func (x *split) idle(s Strategy, now time.Time) bool {
 	return x.vacant || x.atEnd && x.silence(s, now) >= s.Idle
 }
 
-// mark returns how far time has come for a split alone.
+// mark returns the event time of one split.
 func (x *split) mark(s Strategy, now time.Time) Mark {
 	still := time.Duration(0)
 	if x.atEnd {
@@ -281,7 +282,7 @@ func (x *split) mark(s Strategy, now time.Time) Mark {
 	return m.WithDataTime(minus(x.shown, delay+1))
 }
 
-// minus takes a time that is not negative away, and stays above None.
+// minus subtracts a non-negative duration, and stays above None.
 func minus(t, d int64) int64 {
 	if t < None+1+d {
 		return None + 1

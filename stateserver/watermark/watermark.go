@@ -1,5 +1,5 @@
-// Package watermark tells how far event time has come where records of several inputs meet: the splits of a source, or the senders
-// of a queue (rule X13 of docs/exchange.md). It has no clock of its own.
+// Package watermark computes event time where several inputs meet: the splits of a source, or the senders of a queue (rule X13 of
+// docs/exchange.md). It has no clock of its own.
 package watermark
 
 import (
@@ -17,15 +17,15 @@ const (
 // Mark is a point in event time, in ms since 1970.
 type Mark struct {
 	Time int64
-	// Idle: nothing is at hand to be read, and so this holds back no other input.
+	// Idle is set if the input has nothing to read, and so does not hold back the others.
 	Idle bool
 	// Settled is set once the input has been idle for a minute.
 	Settled bool
 	// Vacant is set for an idle input that has nothing from which it could read, and so does not hold data time either.
 	Vacant bool
-	// Loading is set while a table has not been read yet. It holds time where it is.
+	// Loading is set while a table has not been read yet. It keeps time from advancing.
 	Loading bool
-	// lags is set if data time is behind Time. It is data then.
+	// lags is set if data time is earlier than Time. data then holds it.
 	lags bool
 	data int64
 }
@@ -42,7 +42,8 @@ func (m Mark) DataTime() int64 {
 	return m.Time
 }
 
-// WithDataTime returns the mark with another data time, which never passes the watermark. Data time that has come to its end stays there.
+// WithDataTime returns the mark with another data time, which never passes the watermark. Data time that has reached End stays
+// there.
 func (m Mark) WithDataTime(data int64) Mark {
 	if m.DataTime() == End {
 		return m
@@ -67,7 +68,7 @@ func (m Mark) WithDataTimeMs(data *int64) Mark {
 	return m
 }
 
-// hasTime reports whether the mark says how far an input has come.
+// hasTime reports whether the mark has an input's event time.
 func (m Mark) hasTime() bool { return m.Time != None && !m.Vacant }
 
 // Active returns the mark without its idleness.
@@ -91,11 +92,11 @@ var Start = Mark{Time: None}
 type Role uint8
 
 const (
-	// Stream is an input that moves and holds time.
+	// Stream is an input that both advances and holds back time.
 	Stream Role = iota
-	// VersionedTable is the table of an as-of join. It holds time until all inputs have settled.
+	// VersionedTable is the table of an as-of join. It holds back time until all inputs have settled.
 	VersionedTable
-	// PlainTable is the table of a plain table join. Once it is read, it neither moves nor holds time.
+	// PlainTable is the table of a plain table join. Once it is read, it neither advances nor holds back time.
 	PlainTable
 )
 
@@ -108,15 +109,15 @@ type Input struct {
 	Loads bool
 }
 
-// Least is the least time over several inputs. It never goes back.
+// Least is the minimum event time over several inputs. It never decreases.
 //
-// Inputs that are idle do not count while there are others. When all are, time continues from where it stands, and as far as the
-// slowest of them continues. Once all have settled, each source counts with its newest input.
+// Idle inputs are ignored while any input is active. When all are idle, time continues from its current value, by as much as the
+// slowest of them advances. Once all have settled, each source counts with its newest input.
 type Least struct {
 	now    Mark
 	inputs []Mark
 	kinds  []Input
-	// standing: all inputs were idle when stood was the time and base that of each.
+	// standing is set while all inputs are idle. stood is the time, and base each input's time, when that began.
 	standing bool
 	stood    int64
 	base     []int64
@@ -139,7 +140,7 @@ func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
 	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
 }
 
-// Add adds an input of which nothing is known.
+// Add adds an input whose time is unknown.
 func (l *Least) Add(in Input) {
 	l.inputs, l.kinds, l.base = append(l.inputs, Mark{Time: None, Loading: in.Loads}), append(l.kinds, in), append(l.base, None)
 	if l.data != nil {
@@ -148,7 +149,7 @@ func (l *Least) Add(in Input) {
 	l.look()
 }
 
-// Set takes the newest mark of an input.
+// Set sets the newest mark of an input.
 func (l *Least) Set(input int, m Mark) {
 	if l.put(input, m) {
 		l.look()
@@ -207,12 +208,12 @@ func (l *Least) slowestBusy() int {
 	return by
 }
 
-// counts reports whether an input may still move or hold time.
+// counts reports whether an input may still advance or hold back time.
 func (l *Least) counts(input int) bool {
 	return l.inputs[input].Time != End && l.kinds[input].Role != PlainTable
 }
 
-// slowestSource finds the newest input of each source that is no table, and returns the slowest of those, or -1.
+// slowestSource finds the newest input of each source that is not a table, and returns the slowest of those, or -1.
 func (l *Least) slowestSource() (by, sources int) {
 	newest := map[string]int{}
 	for i, m := range l.inputs {
@@ -253,7 +254,7 @@ func (l *Least) moveWatermark() {
 		}
 		return
 	}
-	// Those that are left are idle or do not count.
+	// The remaining inputs are idle or do not count.
 	least, idle, settled, vacant := End, false, true, true
 	for i, m := range l.inputs {
 		if l.counts(i) {
@@ -294,7 +295,7 @@ func (l *Least) endedAt() (least, newest int64) {
 	return least, newest
 }
 
-// goOn lets time continue though all inputs are idle.
+// goOn advances time while all inputs are idle.
 func (l *Least) goOn() {
 	if !l.standing {
 		l.standing, l.stood = true, l.now.Time
@@ -330,7 +331,7 @@ func (l *Least) Raise(to Mark) {
 
 func (l *Least) raise(to int64) { l.now.Time = max(l.now.Time, to) }
 
-// plus adds a time that is not negative, and stays between None and End.
+// plus adds a non-negative duration, and stays between None and End.
 func plus(t, d int64) int64 {
 	if d >= End-max(t, 0) {
 		return End - 1

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// noExternalPath is Flink's path of a checkpoint that is in no directory.
+// noExternalPath is the path that Flink shows for a checkpoint without a directory.
 const noExternalPath = "<checkpoint-not-externally-addressable>"
 
 type (
@@ -19,7 +19,7 @@ type (
 	ack        = holdfastv1.SubtaskAck
 )
 
-// checkpointState counts a savepoint as completed once it is written. The error is why it failed.
+// checkpointState counts a savepoint as completed once it is written. The error is the cause of a failure.
 func checkpointState(c *checkpoint) (string, *holdfastv1.Error) {
 	state, why := coordinator.OperationOf(c)
 	return strings.TrimPrefix(state.String(), "OPERATION_STATUS_"), why
@@ -29,7 +29,8 @@ func isSavepoint(c *checkpoint) bool {
 	return c.GetKind() == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 }
 
-// Sizes of a subtask's part, in bytes. State in the log is not uploaded: its changes are what a checkpoint writes.
+// These return the sizes of a subtask's part in bytes. State in the log is not uploaded, so its changes count as the checkpointed
+// bytes.
 func checkpointedBytes(a *ack) uint64 { return cmp.Or(a.UploadedBytes, a.FlushedBytes) }
 func nothing(*ack) uint64             { return 0 }
 
@@ -40,10 +41,11 @@ func total(acks []*ack, of func(*ack) uint64) (sum uint64) {
 	return sum
 }
 
-// sinceTrigger returns when a subtask acknowledged, in ms. The clocks are those of two nodes.
+// sinceTrigger returns the milliseconds between the trigger and a subtask's acknowledgement. The two times come from different
+// nodes' clocks.
 func sinceTrigger(c *checkpoint, a *ack) uint64 { return uint64(max(a.AckedMs-c.TriggeredMs, 0)) }
 
-// progress returns what Flink says alike of a checkpoint and of a vertex in it.
+// progress returns the fields that Flink reports for both a checkpoint and a vertex in it.
 func progress(c *checkpoint, acks []*ack, subtasks int) object {
 	latest, took := int64(unknown), int64(unknown)
 	for _, a := range acks {
@@ -86,7 +88,7 @@ func externalPath(c *checkpoint) string {
 	return cmp.Or(c.GetSavepointPath(), c.GetExternalPath(), noExternalPath)
 }
 
-// summaryOf sums up one number of each element.
+// summaryOf returns the statistics of one number over all elements.
 func summaryOf[T any](all []T, number func(T) uint64) object {
 	o := object{"min": 0, "max": 0, "avg": 0}
 	numbers, sum := make([]uint64, len(all)), uint64(0)
@@ -107,7 +109,7 @@ func summaryOf[T any](all []T, number func(T) uint64) object {
 	return o
 }
 
-// overAll puts in what is known of all checkpoints, also those that are no longer remembered.
+// overAll adds the statistics of all checkpoints, including those that have left the history.
 func overAll(summary object, s *holdfastv1.StatsSummary) object {
 	if s.GetCount() > 0 {
 		summary["min"], summary["max"], summary["avg"] = s.Min, s.Max, s.Sum/s.Count
@@ -157,7 +159,7 @@ func (a *API) checkpoints(r *http.Request, j *job) (any, error) {
 	}, nil
 }
 
-// restored returns the newest checkpoint that a subtask began from; nil if there is none.
+// restored returns the newest checkpoint from which a subtask was restored, or nil.
 func (j *job) restored(history []*checkpoint) any {
 	var id uint64
 	for _, s := range j.Subtasks {
@@ -173,7 +175,7 @@ func (j *job) restored(history []*checkpoint) any {
 	return o
 }
 
-// checkpoint is that of {checkpoint}.
+// checkpoint returns the checkpoint that {checkpoint} names.
 func (a *API) checkpoint(r *http.Request, j *job) (*checkpoint, error) {
 	id, err := strconv.ParseUint(r.PathValue("checkpoint"), 10, 64)
 	if err != nil {
@@ -200,8 +202,8 @@ func (a *API) checkpointDetails(r *http.Request, j *job) (any, error) {
 	return o, nil
 }
 
-// parts returns the numbers of a subtask in a checkpoint, or their summaries, as figure makes them. Flink nests both alike, but
-// calls the times of the snapshot differently.
+// parts returns the numbers of a subtask in a checkpoint, or their summaries, as formatted by figure. Flink nests both in the same
+// way, but names the field of the snapshot times differently.
 func parts(c *checkpoint, timesField string, figure func(func(*ack) uint64) any) object {
 	ms := func(us func(*holdfastv1.SubtaskCheckpointTimes) uint64) any {
 		return figure(func(a *ack) uint64 { return us(a.Times) / 1000 })

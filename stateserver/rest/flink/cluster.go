@@ -27,7 +27,7 @@ func (a *API) config(r *http.Request) (any, error) {
 	}, err
 }
 
-// allJobs describes the jobs that are alive. Of those that have ended there is the summary alone.
+// allJobs describes the active jobs. Jobs that have ended have only their summary.
 func (a *API) allJobs(ctx context.Context) ([]*holdfastv1.JobDescription, error) {
 	list, err := a.jobs.List(ctx, &holdfastv1.ListRequest{})
 	if err != nil {
@@ -110,7 +110,7 @@ func (a *API) jobsOverview(r *http.Request) (any, error) {
 	return object{"jobs": jobs}, err
 }
 
-// withTimes adds when a job began and ended. Its vertices and subtasks are given the same times.
+// withTimes adds the start and end times of a job. Its vertices and subtasks get the same times.
 func withTimes(s *holdfastv1.JobSummary, to object) object {
 	to["start-time"], to["end-time"], to["duration"] = s.GetCreatedMs(), orUnknown(s.GetEndedMs()), duration(s)
 	return to

@@ -1,5 +1,5 @@
-// Package flink serves the paths of Apache Flink's REST API that scripts, monitors and Flink's command line use, with
-// Flink's names, from what the public services of a node answer. ../DESIGN.md says where the two differ.
+// Package flink serves the parts of Apache Flink's REST API that scripts, monitors and Flink's command line use. It builds the
+// responses from a node's public services, with Flink's names. ../DESIGN.md lists the differences.
 package flink
 
 import (
@@ -21,19 +21,19 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/rest/httpstatus"
 )
 
-// flinkVersion is the release whose API this is. Tools choose their requests by it.
+// flinkVersion is the Flink release whose API is served. Tools choose their requests by it.
 const flinkVersion = "2.2.1"
 
 const (
-	// maxBodyBytes bounds a request.
+	// maxBodyBytes limits the size of a request.
 	maxBodyBytes = 1 << 20
-	// objectBytes is about what one JSON object of a request takes in memory.
+	// objectBytes is the approximate memory size of one JSON object in a request.
 	objectBytes = 64
-	// maxJARBytes is how much of an upload is read and dropped, so that its sender gets to read the answer.
+	// maxJARBytes is how much of an upload is read and discarded, so that the sender can read the response.
 	maxJARBytes = 256 << 20
 )
 
-// unknown is Flink's value for a time or a number that there is none of.
+// unknown is Flink's value for a missing time or number.
 const unknown = -1
 
 // object is a JSON object.
@@ -47,7 +47,7 @@ type API struct {
 	mux      *http.ServeMux
 }
 
-// New makes the API over a connection to a node.
+// New creates the API on a connection to a node.
 func New(conn grpc.ClientConnInterface) *API {
 	a := &API{jobs: holdfastv1.NewJobServiceClient(conn), cluster: holdfastv1.NewClusterServiceClient(conn), mux: http.NewServeMux()}
 	const ofVertex = "GET /jobs/{job}/vertices/{vertex}"
@@ -97,7 +97,7 @@ func New(conn grpc.ClientConnInterface) *API {
 	return a
 }
 
-// handler returns what is answered as JSON, or a gRPC status.
+// handler returns the value of the JSON response, or a gRPC status.
 type handler func(*http.Request) (any, error)
 
 func (a *API) handle(pattern string, code int, h handler) {
@@ -122,7 +122,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mux.ServeHTTP(w, r)
 }
 
-// unversioned returns a path without /v1 and without a slash at its end: Flink takes it with and without.
+// unversioned strips /v1 and a trailing slash from a path. Flink accepts paths with and without them.
 func unversioned(path string) string {
 	if rest, ok := strings.CutPrefix(path, "/v1/"); ok {
 		path = rest
@@ -169,7 +169,7 @@ func invalid(format string, args ...any) error {
 	return status.Errorf(codes.InvalidArgument, format, args...)
 }
 
-// shown returns what a message repeats of a request.
+// shown shortens text from a request for use in a message.
 func shown(text string) string { return failure.Cut(text, failure.MaxShownBytes) }
 
 // readBody decodes a request, which may be empty. As in Flink, an unknown field is an error.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// job is a description with its vertices.
+// job is a job description with its vertices.
 type job struct {
 	*holdfastv1.JobDescription
 	// vertices are in topological order.
@@ -25,7 +25,7 @@ type job struct {
 type vertex struct {
 	id string
 	*jobview.Chain
-	// records are those of the subtasks, by index. ofSubtasks sets them.
+	// records has the counters of each subtask, by index. ofSubtasks sets them.
 	records map[uint32]records
 }
 
@@ -41,7 +41,7 @@ func newJob(d *holdfastv1.JobDescription) *job {
 	return j
 }
 
-// hexID returns an id as Flink has them, 16 bytes, that is the same for the same text.
+// hexID derives a deterministic id in Flink's format, 16 bytes, from a text.
 func hexID(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:16])
@@ -51,7 +51,7 @@ func (j *job) id() string { return j.GetSummary().GetJobId() }
 
 func (v *vertex) head() *holdfastv1.Operator { return v.Operators[0] }
 
-// name is as Flink names a chain.
+// name returns the name that Flink would give the chain.
 func (v *vertex) name() string {
 	names := make([]string, len(v.Operators))
 	for i, o := range v.Operators {
@@ -82,7 +82,7 @@ func (a *API) describe(ctx context.Context, id string) (*job, error) {
 	return newJob(r.Job), nil
 }
 
-// current describes the job that an id stands for. A rescale gives a job another id, and in Flink it does not.
+// current describes the job that an id stands for. A rescale gives a job a new id in Holdfast but not in Flink.
 func (a *API) current(ctx context.Context, id string) (*job, error) {
 	j, err := a.describe(ctx, id)
 	if err != nil {
@@ -94,7 +94,8 @@ func (a *API) current(ctx context.Context, id string) (*job, error) {
 	return j, nil
 }
 
-// generation is that of the job, whatever parallelism it has come to; nil if it has not begun, or is forgotten.
+// generation returns the job's generation, which stays the same across rescales. It returns nil if the generation has not started
+// or is no longer recorded.
 func (j *job) generation() *holdfastv1.Generation {
 	for _, g := range j.Generations {
 		if g.Number == j.Summary.GetGeneration() && g.SubmittedMs == j.Summary.GetCreatedMs() && g.BeganMs != 0 {
@@ -104,7 +105,7 @@ func (j *job) generation() *holdfastv1.Generation {
 	return nil
 }
 
-// ofJob makes the handler of a path with {job}.
+// ofJob returns the handler for a path with {job}.
 func (a *API) ofJob(h func(*http.Request, *job) (any, error)) handler {
 	return func(r *http.Request) (any, error) {
 		j, err := a.current(r.Context(), r.PathValue("job"))
@@ -115,7 +116,7 @@ func (a *API) ofJob(h func(*http.Request, *job) (any, error)) handler {
 	}
 }
 
-// ofVertex makes the handler of a path with {job} and {vertex}.
+// ofVertex returns the handler for a path with {job} and {vertex}.
 func (a *API) ofVertex(h func(*http.Request, *job, *vertex) (any, error)) handler {
 	return a.ofJob(func(r *http.Request, j *job) (any, error) {
 		for _, v := range j.vertices {

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// States that Flink has for both jobs and tasks, and that of a task which waits for a slot.
+// These are the states that Flink uses for both jobs and tasks, and the state of a task that waits for a slot.
 const (
 	created   = "CREATED"
 	running   = "RUNNING"
@@ -25,12 +25,12 @@ const (
 // defaultExceptions is how many exceptions Flink shows without maxExceptions.
 const defaultExceptions = 20
 
-// jobState is Flink's JobStatus, which has all of Holdfast's under the same names.
+// jobState returns Flink's JobStatus, which includes all of Holdfast's states under the same names.
 func jobState(s *holdfastv1.JobSummary) string {
 	return strings.TrimPrefix(s.GetStatus().String(), "JOB_STATUS_")
 }
 
-// taskState is Flink's ExecutionState.
+// taskState returns Flink's ExecutionState.
 func taskState(s *holdfastv1.SubtaskDescription) string {
 	if s.Status <= holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 		return scheduled
@@ -38,7 +38,7 @@ func taskState(s *holdfastv1.SubtaskDescription) string {
 	return strings.TrimPrefix(s.Status.String(), "SUBTASK_STATUS_")
 }
 
-// countStates has a number for each of Flink's states of tasks.
+// countStates counts the subtasks in each of Flink's task states.
 func countStates(subtasks []*holdfastv1.SubtaskDescription) map[string]int {
 	counts := map[string]int{
 		created: 0, scheduled: 0, "DEPLOYING": 0, "INITIALIZING": 0, running: 0, finished: 0, "CANCELING": 0, canceled: 0, failed: 0, "RECONCILING": 0,
@@ -49,7 +49,7 @@ func countStates(subtasks []*holdfastv1.SubtaskDescription) map[string]int {
 	return counts
 }
 
-// state sums up the subtasks of a vertex.
+// state summarizes the states of a vertex's subtasks.
 func (v *vertex) state() string {
 	counts := countStates(v.Subtasks)
 	for _, state := range []string{failed, canceled, running} {
@@ -78,7 +78,7 @@ func jobDetails(_ *http.Request, j *job) (any, error) {
 	}), nil
 }
 
-// timestamps returns when a job came into each of Flink's states; 0: never, or nobody knows.
+// timestamps returns when a job entered each of Flink's states; 0 means never or unknown.
 func (j *job) timestamps() map[string]int64 {
 	s := j.Summary
 	at := map[string]int64{
@@ -133,7 +133,7 @@ func vertexDetails(_ *http.Request, j *job, v *vertex) (any, error) {
 	}, nil
 }
 
-// exceptions lists the newest first.
+// exceptions lists a job's exceptions, newest first.
 func exceptions(r *http.Request, j *job) (any, error) {
 	most := defaultExceptions
 	if text := r.URL.Query().Get("maxExceptions"); text != "" {

@@ -16,7 +16,7 @@ import (
 
 const watermarkMetric = "currentInputWatermark"
 
-// metrics are values by Flink's names. What nobody has measured is absent.
+// metrics maps Flink's metric names to values. Metrics that were not measured are absent.
 type metrics map[string]float64
 
 func set[N uint32 | int64 | float64](m metrics, name string, value *N) {
@@ -49,7 +49,7 @@ func listed(r *http.Request, name string) []string {
 	return strings.FieldsFunc(strings.Join(r.URL.Query()[name], ","), func(c rune) bool { return c == ',' })
 }
 
-// answer has the values that the parameter get names, or without it the names that there are.
+// answer returns the values named by the parameter get, or the available names if the parameter is missing.
 func answer[V any](r *http.Request, all map[string]V, show func(V) object) []object {
 	out, asked := []object{}, listed(r, "get")
 	if len(asked) == 0 {
@@ -90,7 +90,7 @@ func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
 	return answer(r, m, asText), nil
 }
 
-// vertexMetrics has those of each subtask, after its index and a dot.
+// vertexMetrics returns the metrics of each subtask, prefixed with its index and a dot.
 func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	all := metrics{}
 	for _, s := range v.Subtasks {
@@ -110,7 +110,7 @@ func subtaskMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	return nil, notFound("the vertex has the subtasks 0 to %d, not %q", len(v.Subtasks)-1, shown(r.PathValue("subtask")))
 }
 
-// aggregations are those of the parameter agg. There is at least one value.
+// aggregations are the functions that the parameter agg selects. Each receives at least one value.
 var aggregations = map[string]func([]float64) float64{
 	"min": slices.Min[[]float64], "max": slices.Max[[]float64], "sum": sum, "avg": mean, "skew": skew,
 }
@@ -124,7 +124,7 @@ func sum(values []float64) (s float64) {
 
 func mean(values []float64) float64 { return sum(values) / float64(len(values)) }
 
-// skew returns the mean distance from the mean, in percent of it and at most 100.
+// skew returns the mean absolute deviation as a percentage of the mean, at most 100.
 func skew(values []float64) float64 {
 	m, distances := mean(values), make([]float64, len(values))
 	if m == 0 {
@@ -167,7 +167,7 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	}), nil
 }
 
-// chosen returns the subtasks of ranges such as 2 and 4-6; all if there is none.
+// chosen returns the subtasks in ranges such as 2 and 4-6, or all subtasks if there are no ranges.
 func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, error) {
 	if len(ranges) == 0 {
 		return v.Subtasks, nil
@@ -202,7 +202,7 @@ func watermarks(_ *http.Request, _ *job, v *vertex) (any, error) {
 	return out, nil
 }
 
-// withLevel adds Flink's word for a share of time spent waiting for other subtasks, under its old name and its new one.
+// withLevel adds Flink's backpressure level for a ratio, under both its old and its new field name.
 func withLevel(ratio float64, to object) object {
 	level := "high"
 	switch {

@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// How far an operation or a checkpoint is; the third state is failed.
+// These are the states of an operation or a checkpoint. The third state is failed.
 const (
 	inProgress = "IN_PROGRESS"
 	completed  = "COMPLETED"
@@ -26,22 +26,22 @@ const (
 const (
 	// idDigits is the length of Flink's ids.
 	idDigits = 32
-	// disposed is the id of every disposal: it is done when it is answered.
+	// disposed is the id of every disposal, since a disposal finishes before its response is sent.
 	disposed = "00000000000000000000000000000000"
-	// maxTriggers bounds the ids of callers that a node remembers.
+	// maxTriggers limits how many caller-chosen ids a node remembers.
 	maxTriggers = 1024
-	// pendingWait is how long a checkpoint that somebody asks for waits for the one before it.
+	// pendingWait is how long a manually triggered checkpoint waits for the previous one.
 	pendingWait = 30 * time.Second
-	// pollPause is the pause between two looks at what a request waits for.
+	// pollPause is the polling interval of a request that waits.
 	pollPause = 100 * time.Millisecond
 )
 
-// triggerID names a checkpoint so that any node finds it: half of the job's id, and the checkpoint's.
+// triggerID identifies a checkpoint so that any node can find it. It consists of half of the job's id and the checkpoint's id.
 func triggerID(jobID string, checkpoint uint64) string {
 	return fmt.Sprintf("%.16s%016x", jobID, checkpoint)
 }
 
-// triggers has the triggerID for ids that callers have chosen, on the node that they asked.
+// triggers maps caller-chosen ids to trigger ids. Only the node that received the request has the mapping.
 type triggers struct {
 	mu     sync.Mutex
 	ours   map[chosenID]string
@@ -66,14 +66,14 @@ func (t *triggers) remember(chosen chosenID, ours string) {
 	}
 }
 
-// resolve returns an id that nobody has chosen as it is.
+// resolve returns the trigger id for a caller-chosen id. Any other id is returned unchanged.
 func (t *triggers) resolve(chosen chosenID) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return cmp.Or(t.ours[chosen], chosen.id)
 }
 
-// triggerBody is what all requests for a checkpoint or a savepoint may have.
+// triggerBody has the fields common to all checkpoint and savepoint requests.
 type triggerBody struct {
 	// TriggerID makes a request safe to repeat.
 	TriggerID string `json:"triggerId"`
@@ -86,10 +86,10 @@ type savepointBody struct {
 	FormatType string `json:"formatType"`
 }
 
-// begun is the answer of a call that begins a checkpoint.
+// begun is the response of a call that triggers a checkpoint.
 type begun interface{ GetCheckpointId() uint64 }
 
-// trigger makes such a call, with the caller's id as that of the request.
+// trigger makes such a call, using the caller's id as the request id.
 func (a *API) trigger(j *job, body triggerBody, call func(requestID string) (begun, error)) (any, error) {
 	chosen := strings.ToLower(body.TriggerID)
 	if _, err := hex.DecodeString(chosen); chosen != "" && (err != nil || len(chosen) != idDigits) {
@@ -106,7 +106,7 @@ func (a *API) trigger(j *job, body triggerBody, call func(requestID string) (beg
 	return object{"request-id": ours}, nil
 }
 
-// directoryURL takes a path without a scheme for one of the file system, as Flink does.
+// directoryURL treats a path without a scheme as a file system path, as Flink does.
 func directoryURL(directory string) string {
 	if strings.HasPrefix(directory, "/") {
 		return "file://" + directory
@@ -182,7 +182,7 @@ func pause(ctx context.Context) error {
 	}
 }
 
-// operation finds that of {trigger}. It belongs to the id that the job had then.
+// operation finds the operation that {trigger} names. It belongs to the id that the job had when it was triggered.
 func (a *API) operation(r *http.Request) (*holdfastv1.GetOperationResponse, error) {
 	j, err := a.describe(r.Context(), r.PathValue("job"))
 	if err != nil {
@@ -200,7 +200,8 @@ func (a *API) operation(r *http.Request) (*holdfastv1.GetOperationResponse, erro
 	return nil, notFound("job %q has no operation %q; use the request-id from the response that started it", j.Summary.GetName(), shown(trigger))
 }
 
-// operationStatus has the result once there is one. To Flink an operation that failed is completed, too.
+// operationStatus returns the status of an operation, with its result once there is one. Flink counts a failed operation as
+// completed.
 func operationStatus(o *holdfastv1.GetOperationResponse, result object, causeField string) object {
 	switch o.GetStatus() {
 	case holdfastv1.OperationStatus_OPERATION_STATUS_COMPLETED:

@@ -20,10 +20,10 @@ import (
 // stepWait is how long a request waits for one rescale.
 const stepWait = time.Minute
 
-// requirement is what Flink's adaptive scheduler is told of a vertex.
+// requirement is a vertex's resource requirement for Flink's adaptive scheduler.
 type requirement struct {
 	Parallelism struct {
-		// Lower and Upper may be unknown, which is 1 and the max parallelism.
+		// Lower and Upper may be unknown, which means 1 and the max parallelism.
 		Lower int64 `json:"lowerBound"`
 		Upper int64 `json:"upperBound"`
 	} `json:"parallelism"`
@@ -39,7 +39,7 @@ func requirements(_ *http.Request, j *job) (any, error) {
 	return out, nil
 }
 
-// parallelism returns what an operator gets: the upper bound.
+// parallelism returns the parallelism that an operator gets, which is the upper bound.
 func (r requirement) parallelism(o *holdfastv1.Operator) (uint32, error) {
 	lower, upper := r.Parallelism.Lower, r.Parallelism.Upper
 	if lower == unknown {
@@ -90,7 +90,8 @@ func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 	return to, nil
 }
 
-// nextStep returns a rescale that brings a job closer to what is wanted; nil if it has that. Operators that give up slots go first.
+// nextStep returns a rescale that brings a job closer to the wanted parallelism, or nil if it is reached. Operators that release
+// slots go first.
 func (j *job) nextStep(to map[string]uint32) (step *holdfastv1.RescaleRequest) {
 	for _, o := range j.Spec.GetOperators() {
 		p, ok := to[o.Uid]
@@ -111,11 +112,11 @@ func (a *API) setRequirements(r *http.Request, j *job) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx := context.WithoutCancel(r.Context()) // a caller who gives up waiting leaves no job halfway
+	ctx := context.WithoutCancel(r.Context()) // a caller that stops waiting must not leave the job half rescaled
 	step := j.nextStep(to)
 	if numbers := slices.Collect(maps.Values(to)); step != nil && slices.Min(numbers) == slices.Max(numbers) {
 		j, err = a.rescale(ctx, j, &holdfastv1.RescaleRequest{Job: j.id(), Parallelism: step.Parallelism})
-		if err != nil && status.Code(err) != codes.InvalidArgument { // which it is where each operator has a parallelism of its own
+		if err != nil && status.Code(err) != codes.InvalidArgument { // InvalidArgument is expected if each operator has its own parallelism
 			return nil, err
 		}
 	}
@@ -138,7 +139,7 @@ func (j *job) parallelisms() string {
 	return strings.Join(all, ", ")
 }
 
-// rescale returns the job once it has the new parallelism, or as it was with the error.
+// rescale returns the job once it has the new parallelism. On an error it returns the job unchanged.
 func (a *API) rescale(ctx context.Context, j *job, step *holdfastv1.RescaleRequest) (*job, error) {
 	answer, err := a.jobs.Rescale(ctx, step)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// stackTrace returns an error as text: its reason, its message, and its place if it has one.
+// stackTrace formats an error with its reason, its message and its location, if any.
 func stackTrace(e *holdfastv1.Error) string {
 	text := reasonName(e.GetReason()) + ": " + e.GetMessage() + "\n"
 	if stack := e.GetMetadata()["stack"]; stack != "" {
@@ -17,13 +17,13 @@ func stackTrace(e *holdfastv1.Error) string {
 	return text
 }
 
-// throwable returns an error as Flink sends the cause of a failure. Flink's own client reads nothing of it but the Java object.
+// throwable formats an error as Flink sends the cause of a failure. Flink's own client reads only the serialized Java object.
 func throwable(e *holdfastv1.Error) object {
 	class, trace := reasonName(e.GetReason()), stackTrace(e)
 	return object{"class": class, "stack-trace": trace, "serialized-throwable": serializedThrowable(class, e.GetMessage(), trace)}
 }
 
-// The marks of a stream of Java objects: Java Object Serialization Specification, 6.4.
+// These are the type codes of a Java object stream (Java Object Serialization Specification, 6.4).
 const (
 	streamHeader   = "\xac\xed\x00\x05"
 	tcNull         = 0x70
@@ -34,18 +34,18 @@ const (
 	scSerializable = 0x02
 )
 
-// maxJavaString keeps a string below the 64 KiB of the stream, in which a byte of UTF-8 takes two at most.
+// maxJavaString keeps a string below the stream's limit of 64 KiB. A byte of UTF-8 takes at most two bytes there.
 const maxJavaString = 16 << 10
 
-// serializedThrowable returns an org.apache.flink.util.SerializedThrowable with its texts. Java leaves the fields null that a
-// stream does not name.
+// serializedThrowable returns an org.apache.flink.util.SerializedThrowable with its texts. Java leaves fields that the stream omits
+// null.
 func serializedThrowable(class, message, trace string) []byte {
 	b := append([]byte(streamHeader), tcObject)
 	b = appendClass(b, "org.apache.flink.util.SerializedThrowable", 7284183123441947635, "fullStringifiedStackTrace", "originalErrorClassName")
 	b = appendClass(b, "java.lang.Exception", -3387516993124229948)
 	b = appendClass(b, "java.lang.Throwable", -3042686055658047285, "detailMessage")
 	b = append(b, tcNull)
-	for _, value := range []string{message, trace, class} { // those of the superclass first
+	for _, value := range []string{message, trace, class} { // the superclass's fields come first
 		b = appendUTF(append(b, tcString), value)
 	}
 	return b
@@ -63,7 +63,7 @@ func appendClass(b []byte, name string, serialVersionUID int64, fields ...string
 	return append(b, tcEndBlockData)
 }
 
-// appendUTF writes Java's modified UTF-8: each half of a surrogate pair by itself, and no zero byte.
+// appendUTF writes Java's modified UTF-8, which encodes each half of a surrogate pair separately and has no zero bytes.
 func appendUTF(b []byte, s string) []byte {
 	var text []byte
 	for _, c := range utf16.Encode([]rune(failure.Cut(s, maxJavaString))) {

@@ -13,7 +13,8 @@ type records struct {
 	known         bool
 }
 
-// recordsOf adds up the totals of a vertex. It has written what its sinks wrote, and what its operators emitted for other vertices.
+// recordsOf adds up the totals of a vertex. Its written records are those that its sinks wrote and those that its operators emitted
+// to other vertices.
 func (j *job) recordsOf(v *vertex, totals []*holdfastv1.OperatorTotals) (n records) {
 	writes := map[string]bool{}
 	for _, o := range j.Spec.GetOperators() {
@@ -33,7 +34,8 @@ func (j *job) recordsOf(v *vertex, totals []*holdfastv1.OperatorTotals) (n recor
 	return n
 }
 
-// ofSubtasks is ofVertex for a handler that needs the records of each subtask. They are those of the newest completed checkpoint.
+// ofSubtasks is ofVertex for a handler that needs the records of each subtask. The counters come from the newest completed
+// checkpoint.
 func (a *API) ofSubtasks(h func(*http.Request, *job, *vertex) (any, error)) handler {
 	return a.ofVertex(func(r *http.Request, j *job, v *vertex) (any, error) {
 		list, err := a.list(r, j)

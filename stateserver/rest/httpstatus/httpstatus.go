@@ -1,4 +1,4 @@
-// Package httpstatus says how the error of a call looks in HTTP, for both APIs of the REST port.
+// Package httpstatus maps the errors of calls to HTTP responses, for both APIs of the REST port.
 package httpstatus
 
 import (
@@ -30,7 +30,7 @@ func mayRetry(st *status.Status) bool {
 	return false
 }
 
-// Write answers with JSON, and with the headers that the status calls for.
+// Write sends a JSON response with the headers that the status requires.
 func Write(w http.ResponseWriter, code int, body []byte) {
 	switch code {
 	case http.StatusUnauthorized:

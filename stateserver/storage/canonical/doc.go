@@ -1,6 +1,5 @@
-// Package canonical is the snapshot format that does not depend on the backend:
-// entries of keyed states ordered by state, key group and key, in blocks with
-// checksums, with an index by key group. ../DESIGN.md has the format.
+// Package canonical implements the backend-independent snapshot format. Entries of keyed states are ordered by state, key group and
+// key, and stored in checksummed blocks with an index by key group. ../DESIGN.md specifies the format.
 package canonical
 
 import (
@@ -15,16 +14,16 @@ const (
 	magic    = "HFCANON1"
 	endMagic = "1NONACFH"
 
-	// blockSize is the most bytes of a block with more than one entry.
+	// blockSize is the maximum size of a block with more than one entry.
 	blockSize = 64 << 10
 
-	// MaxEntry is the most bytes of a key and its value.
+	// MaxEntry is the maximum size of a key plus its value.
 	MaxEntry = 1 << 30
 
 	indexEntrySize = 32
 	trailerSize    = 48
 
-	// maxKeyGroups is the most that an operator can have, as in Operator.
+	// maxKeyGroups is the limit for an operator, as in Operator.
 	maxKeyGroups = 32768
 )
 
@@ -73,7 +72,7 @@ func (t trailer) appendTo(p []byte) []byte {
 	return append(p, endMagic...)
 }
 
-// trailerOf reads trailerSize bytes; ok says that they are one.
+// trailerOf parses trailerSize bytes; ok reports whether they are a trailer.
 func trailerOf(p []byte) (t trailer, ok bool) {
 	u64, u32 := binary.LittleEndian.Uint64, binary.LittleEndian.Uint32
 	t = trailer{u64(p), u64(p[8:]), u64(p[16:]), u64(p[24:]), u32(p[32:]), u32(p[36:])}

@@ -7,8 +7,7 @@ import (
 	"slices"
 )
 
-// Iterator goes over entries in order. It is used by one goroutine at a time and
-// needs no Close.
+// Iterator iterates over entries in order. It is used by one goroutine at a time and needs no Close.
 type Iterator struct {
 	c          *Reader
 	state      uint32
@@ -23,12 +22,12 @@ type Iterator struct {
 
 	keyGroup   uint32
 	key, value []byte // in buf
-	lastKey    []byte // of the last entry of the block before
+	lastKey    []byte // last key of the previous block
 	lastGroup  uint32
-	checked    bool // lastKey and lastGroup are of the entry before
+	checked    bool // lastKey and lastGroup belong to the previous entry
 }
 
-// Next goes to the next entry; false at the end, or at an error, see Err.
+// Next advances to the next entry. It returns false at the end or on an error; see Err.
 func (it *Iterator) Next() bool {
 	for it.err == nil {
 		if it.left == 0 && !it.load() {
@@ -48,7 +47,7 @@ func (it *Iterator) Next() bool {
 	return false
 }
 
-// load reads the next block of the range; false if there is none, or at an error.
+// load reads the next block of the range. It returns false at the end or on an error.
 func (it *Iterator) load() bool {
 	if it.next >= it.c.blocks() {
 		return false
@@ -75,8 +74,7 @@ func (it *Iterator) load() bool {
 	return true
 }
 
-// decode takes one entry from rest. A block with the right checksum and wrong
-// contents was not written by a Writer.
+// decode decodes one entry from rest. A block with the right checksum and wrong contents was not written by a Writer.
 func (it *Iterator) decode() bool {
 	group, n := binary.Uvarint(it.rest)
 	if n <= 0 || group > uint64(it.block.last-it.keyGroup) {
@@ -131,8 +129,8 @@ func (it *Iterator) Key() []byte { return it.key }
 // Value returns the value of the current entry, which is valid until the next call of Next.
 func (it *Iterator) Value() []byte { return it.value }
 
-// Err returns why Next ended early; nil at the end of the range.
+// Err returns the error that stopped Next, or nil at the end of the range.
 func (it *Iterator) Err() error { return it.err }
 
-// blockIsWhole says whether the bytes are those that were written.
+// blockIsWhole verifies a block's checksum.
 func blockIsWhole(p []byte, b block) bool { return crc32.Checksum(p, castagnoli) == b.crc32c }

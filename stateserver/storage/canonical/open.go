@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// File is a Reader of a handle.
+// File is a Reader for a handle.
 type File struct {
 	*Reader
 	at *storage.ReaderAt

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Reader reads one file. It holds the index and may be used concurrently, as far
-// as the io.ReaderAt below may be.
+// Reader reads one file. It holds the index and is safe for concurrent use if its io.ReaderAt is.
 type Reader struct {
 	r      io.ReaderAt
 	url    string // in errors
@@ -84,7 +83,7 @@ func (c *Reader) readTrailer(size int64) (trailer, error) {
 	return t, nil
 }
 
-// check says what is wrong: header, index and trailer follow each other to the end.
+// check verifies that header, index and trailer are contiguous and end the file. It returns the problem, or "".
 func (t trailer) check(size int64) string {
 	body := uint64(size - trailerSize)
 	switch {
@@ -99,8 +98,7 @@ func (t trailer) check(size int64) string {
 	return ""
 }
 
-// checkIndex: the blocks are in order, without a gap, and have the entries of the
-// header.
+// checkIndex verifies that the blocks are ordered, contiguous, and have the entries that the header lists.
 func (c *Reader) checkIndex(end uint64) error {
 	at := uint64(len(magic))
 	entries := make([]uint64, len(c.header.GetStates()))

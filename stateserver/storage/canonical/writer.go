@@ -23,12 +23,12 @@ type Writer struct {
 	header *holdfastv1.SnapshotHeader
 	offset uint64
 	index  []byte
-	err    error // sticks: a file with a hole is no file
+	err    error // sticky, because a file with a gap is invalid
 
 	buf     []byte // the block that is filled
-	open    block  // of buf: state, first, last, entries
-	lastKey []byte // of the entry before, of any block
-	begun   bool   // there was an entry before
+	open    block  // describes buf: state, first, last, entries
+	lastKey []byte // key of the previous entry, in any block
+	begun   bool   // an entry has been added
 }
 
 // NewWriter begins a file. The header names the key groups and the states in the
@@ -46,7 +46,7 @@ func NewWriter(w io.Writer, header *holdfastv1.SnapshotHeader) (*Writer, error) 
 	return c, c.err
 }
 
-// checkHeader refuses key groups that are none and states that are named twice.
+// checkHeader refuses an invalid range of key groups and duplicate state names.
 func checkHeader(h *holdfastv1.SnapshotHeader) error {
 	if h.GetMaxParallelism() == 0 || h.GetMaxParallelism() > maxKeyGroups {
 		return fmt.Errorf("max parallelism %d is not between 1 and %d", h.GetMaxParallelism(), maxKeyGroups)
@@ -65,9 +65,8 @@ func checkHeader(h *holdfastv1.SnapshotHeader) error {
 	return nil
 }
 
-// Add appends one entry of the state with this index in the header. Entries come
-// ordered by state, key group and key (as bytes), no key twice: ErrOrder. The
-// writer keeps neither key nor value.
+// Add appends one entry to the state with this index in the header. Entries must be unique and ordered by state, key group and key
+// bytes; otherwise Add returns ErrOrder. The writer retains neither key nor value.
 func (c *Writer) Add(state int, keyGroup uint32, key, value []byte) error {
 	if c.err != nil {
 		return c.err
@@ -100,7 +99,7 @@ func (c *Writer) Add(state int, keyGroup uint32, key, value []byte) error {
 	return nil
 }
 
-// check refuses what does not belong behind the entry before.
+// check refuses an entry that is out of order.
 func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 	if state < 0 || state >= len(c.header.GetStates()) {
 		return fmt.Errorf("cannot write state %d: the file has only %d states", state, len(c.header.GetStates()))
@@ -115,14 +114,13 @@ func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 		return nil
 	}
 	if uint32(state) < c.open.state || keyGroup < c.open.last || keyGroup == c.open.last && bytes.Compare(key, c.lastKey) <= 0 {
-		// The keys are not quoted: the role look sees why a checkpoint has failed.
+		// The keys are not quoted, because the role look can see why a checkpoint failed.
 		return fmt.Errorf("%w: a key of state %d, key group %d came after one of state %d, key group %d", ErrOrder, state, keyGroup, c.open.state, c.open.last)
 	}
 	return nil
 }
 
-// flush writes the block. What open says of state and last key group stays, for
-// check.
+// flush writes the block. It keeps the state and last key group in open, for check.
 func (c *Writer) flush() {
 	if c.open.entries == 0 {
 		return

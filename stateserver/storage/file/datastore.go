@@ -140,7 +140,7 @@ func (d *dataStore) Open(_ context.Context, want storage.DataFile, offset int64)
 	return r, nil
 }
 
-// versionReader reads a file while it keeps its version.
+// versionReader reads a file, and fails if its version changes.
 type versionReader struct {
 	d      *dataStore
 	f      *os.File
@@ -212,7 +212,7 @@ func (d *dataStore) Stage(_ context.Context, name string) (storage.Stager, error
 }
 
 func (d *dataStore) Reveal(_ context.Context, f storage.StagedFile) error {
-	_, err := d.root.Stat(d.stagedPath(f.Name)) // otherwise a late call would bring back a directory
+	_, err := d.root.Stat(d.stagedPath(f.Name)) // otherwise a late call would recreate a directory
 	if err == nil {
 		err = d.place(f.Name, f.Name, d.root.Rename)
 	} else if errors.Is(err, fs.ErrNotExist) { // whoever renamed the file may have died before syncing

@@ -1,5 +1,5 @@
-// Package file keeps checkpoints on a file system that every node has at the same
-// path: a network mount, or a local disk where there is one node.
+// Package file stores checkpoints on a file system that every node has at the same path: a network mount, or a local disk in a
+// single-node cluster.
 package file
 
 import (
@@ -18,7 +18,7 @@ import (
 
 // Scheme is file://.
 type Scheme struct {
-	// NoFsync leaves out waiting for the disk. For tests and benchmarks.
+	// NoFsync skips syncing to disk. It is for tests and benchmarks.
 	NoFsync bool
 }
 
@@ -39,12 +39,11 @@ func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Sto
 	return m, nil
 }
 
-// open opens what the path of the root names in this moment.
+// open opens the directory that the root's path currently refers to.
 func (s Scheme) open(root, dir storage.Location) (*files, error) {
 	rel, _ := dir.Below(root)
 	if root.Path == "" {
-		// Nothing is outside of this root: links may lead anywhere, absolute ones too,
-		// which os.Root refuses.
+		// Nothing is outside this root, so links may lead anywhere. os.Root would refuse absolute ones.
 		rel = strings.TrimPrefix(resolve(dir.Path), "/")
 	}
 	handle, err := os.OpenRoot(root.Path + "/")
@@ -66,7 +65,7 @@ func rootError(root storage.Location, err error) error {
 	}
 }
 
-// resolve follows the symbolic links of what exists of a path.
+// resolve follows the symbolic links in the existing part of a path.
 func resolve(p string) string {
 	if real, err := filepath.EvalSymlinks(p); err == nil {
 		return real
@@ -85,10 +84,10 @@ type files struct {
 	noFsync bool
 
 	mu      sync.Mutex
-	durable map[string]bool // directories that were made and synced
+	durable map[string]bool // directories that were created and synced
 }
 
-// checkDir looks at what exists of the directory: it must be one, and inside.
+// checkDir verifies that the existing part of the path is a directory inside the root.
 func (f *files) checkDir(root storage.Location) error {
 	info, err := f.root.Stat(f.at(""))
 	switch {
@@ -104,8 +103,8 @@ func (f *files) checkDir(root storage.Location) error {
 	}
 }
 
-// dangling says whether an element of the directory is a symbolic link to nothing:
-// making the directory would make what the link names.
+// dangling reports whether an element of the directory is a dangling symbolic link. Creating the directory would create the link's
+// target.
 func (f *files) dangling() bool {
 	for p := f.at(""); p != "."; p = path.Dir(p) {
 		info, err := f.root.Lstat(p)
@@ -120,7 +119,7 @@ func (f *files) dangling() bool {
 	return false
 }
 
-// escapes: os.Root has no name for this error.
+// escapes detects a path that leaves the root. os.Root exports no error for it.
 func escapes(err error) bool {
 	var pe *fs.PathError
 	return errors.As(err, &pe) && strings.Contains(pe.Err.Error(), "escapes")
@@ -138,7 +137,7 @@ func (f *files) URL() string { return f.url }
 
 func (f *files) Close() error { return f.root.Close() }
 
-// cause returns an error without the path, which the URL tells.
+// cause strips the path from an error, since the URL already has it.
 func cause(err error) error {
 	var pe *fs.PathError
 	var le *os.LinkError
@@ -152,7 +151,7 @@ func cause(err error) error {
 	}
 }
 
-// wrap makes err the storage's.
+// wrap converts err to a storage error.
 func (f *files) wrap(op, name string, err error) error {
 	if err == nil {
 		return nil
@@ -170,7 +169,7 @@ func (f *files) wrap(op, name string, err error) error {
 	return e
 }
 
-// checkFile refuses names that are none.
+// checkFile refuses invalid names.
 func (f *files) checkFile(op, name string) error {
 	if err := storage.CheckName(name); err != nil {
 		return &storage.Error{Op: op, URL: f.url, Kind: storage.ErrInvalidName, Err: err}

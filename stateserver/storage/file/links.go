@@ -13,7 +13,7 @@ var errLinkLeaves = fmt.Errorf("%w: a symbolic link leads out of the allowed roo
 // would follow a relative one into a private directory. Kubernetes links the files of a volume through directories that begin with two dots.
 func withoutLinks(realRoot, name string) (string, error) {
 	target, err := filepath.EvalSymlinks(filepath.Join(realRoot, name))
-	if err != nil && name != "." { // using the name gives the error again
+	if err != nil && name != "." { // using the name will report the error
 		dir, err := withoutLinks(realRoot, filepath.Dir(name))
 		return filepath.Join(dir, filepath.Base(name)), err
 	}

@@ -14,24 +14,23 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// mount is a directory by the path of its root. A handle is of the directory that the
-// path named when it was opened: where a file system was mounted over it since, or a
-// server replaced, files would go below the mount, where nobody finds them. So each call
-// compares the two, and opens the root again where they differ.
+// mount is a directory identified by the path of its root. An open handle refers to the directory that the path named when it was
+// opened. If a file system was mounted over it since, or a server was replaced, files would be written where nobody finds them.
+// Each call therefore compares the two, and reopens the root if they differ.
 type mount struct {
 	scheme    Scheme
 	root, dir storage.Location
 
 	mu    sync.Mutex
 	files *files      // nil: to be opened
-	is    fs.FileInfo // of the root that files has
+	is    fs.FileInfo // identity of the root that files has open
 }
 
-// mountPoints has the paths of roots that this process has seen as mount points, whoever
-// opened them: an empty directory is no root where one was.
+// mountPoints has the root paths that any storage of this process has seen as mount points. An empty directory at such a path is
+// not accepted as a root.
 var mountPoints sync.Map
 
-// now returns the directory that the path names in this moment.
+// now returns the directory that the path currently refers to.
 func (m *mount) now() (*files, error) {
 	path := m.root.Path + "/"
 	is, err := os.Stat(path)
@@ -55,12 +54,12 @@ func (m *mount) now() (*files, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Its old handle is closed when the last file that is written there is.
+	// The old handle is closed together with the last file being written there.
 	m.files, m.is = f, is
 	return f, nil
 }
 
-// isMounted reports whether a directory is of another file system than the one above it.
+// isMounted reports whether a directory is on another file system than its parent.
 func isMounted(path string, is fs.FileInfo) bool {
 	above, err := os.Stat(path + "..")
 	if err != nil {
@@ -71,7 +70,7 @@ func isMounted(path string, is fs.FileInfo) bool {
 	return ok1 && ok2 && a.Dev != b.Dev
 }
 
-// met looks at the error of a call: a handle that is stale is opened again by the next.
+// met inspects the error of a call. After a stale handle, the next call reopens the root.
 func (m *mount) met(f *files, err error) error {
 	if errors.Is(err, syscall.ESTALE) {
 		m.mu.Lock()
@@ -107,7 +106,7 @@ func (m *mount) Create(ctx context.Context, name string) (storage.Writer, error)
 	return &mountWriter{Writer: w, m: m, f: f, name: name}, nil
 }
 
-// mountWriter commits no file into a directory that nobody sees any more.
+// mountWriter refuses to commit a file into a directory that is no longer visible.
 type mountWriter struct {
 	storage.Writer
 	m    *mount
@@ -136,7 +135,7 @@ func (m *mount) Open(ctx context.Context, name string, offset, length int64) (io
 	return in, m.met(f, err)
 }
 
-// Stat tells of a file.
+// Stat describes a file.
 func (m *mount) Stat(ctx context.Context, name string) (storage.FileInfo, error) {
 	f, err := m.now()
 	if err != nil {
@@ -180,7 +179,7 @@ func (m *mount) DeleteAll(ctx context.Context, dir string) error {
 	return m.met(f, f.DeleteAll(ctx, dir))
 }
 
-// DeleteUnfinished removes files of writers that are gone.
+// DeleteUnfinished removes abandoned files.
 func (m *mount) DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error) {
 	f, err := m.now()
 	if err != nil {

@@ -70,7 +70,7 @@ func (r *reader) Read(p []byte) (int, error) {
 
 func (r *reader) Close() error { return r.file.Close() }
 
-// Stat tells of a file.
+// Stat describes a file.
 func (f *files) Stat(ctx context.Context, name string) (storage.FileInfo, error) {
 	if err := f.checkFile("stat", name); err != nil {
 		return storage.FileInfo{}, err
@@ -100,9 +100,8 @@ func (f *files) List(ctx context.Context, dir string) iter.Seq2[storage.FileInfo
 	}
 }
 
-// walk visits the regular files below dir until visit says false. What vanishes
-// meanwhile is left out, and so are symbolic links and hidden files like .nfs0001:
-// Holdfast did not create them.
+// walk visits the regular files below dir until visit returns false. It skips files that vanish meanwhile. It also skips symbolic
+// links and hidden files such as .nfs0001, which Holdfast did not create.
 func (f *files) walk(ctx context.Context, op, dir string, visit func(info storage.FileInfo, temporary bool) (bool, error)) error {
 	if err := f.checkSub(op, dir); err != nil {
 		return err
@@ -146,7 +145,7 @@ func (f *files) walk(ctx context.Context, op, dir string, visit func(info storag
 	return nil
 }
 
-// readDir lists one directory; one that is not there is empty.
+// readDir lists one directory. A missing directory is empty.
 func (f *files) readDir(dir string) ([]fs.DirEntry, error) {
 	d, err := f.root.Open(f.at(dir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -193,8 +192,7 @@ func (f *files) DeleteAll(ctx context.Context, dir string) error {
 	return f.wrap("delete", dir, unlessGone(f.syncDir(path.Dir(at))))
 }
 
-// removeAll removes a directory, although a writer that has not heard yet that it is
-// replaced may add files meanwhile.
+// removeAll removes a directory, even while a writer that does not yet know of its replacement adds files.
 func (f *files) removeAll(dir string) (err error) {
 	if f.isLink(dir) {
 		return nil
@@ -207,9 +205,8 @@ func (f *files) removeAll(dir string) (err error) {
 	return err
 }
 
-// removeTree removes a directory with its files, and reports whether it stays. Symbolic
-// links and hidden files stay, with the directories above them. So does the root, which
-// is the operator's.
+// removeTree removes a directory with its files, and reports whether it stays. Symbolic links and hidden files stay, with the
+// directories above them. So does the root, which belongs to the administrator.
 func (f *files) removeTree(dir string) (stays bool, err error) {
 	entries, err := fs.ReadDir(f.root.FS(), dir)
 	if err != nil {
@@ -250,7 +247,7 @@ func (f *files) isLink(at string) bool {
 	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
-// DeleteUnfinished removes files of writers that are gone.
+// DeleteUnfinished removes abandoned files.
 func (f *files) DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error) {
 	deleted := 0
 	err := f.walk(ctx, "delete unfinished files of", dir, func(info storage.FileInfo, temporary bool) (bool, error) {

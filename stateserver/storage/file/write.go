@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// writer writes beside the file's place, under a name that nobody lists.
+// writer writes next to the file's destination, under a name that listings hide.
 type writer struct {
 	ctx        context.Context
 	f          *files
@@ -39,8 +39,7 @@ func (f *files) Create(ctx context.Context, name string) (storage.Writer, error)
 	return &writer{ctx: ctx, f: f, name: name, temp: temp, dest: dest, file: file}, nil
 }
 
-// createIn makes the file temp in dir, and dir first where it is not there. A
-// directory is made again if somebody deleted it meanwhile.
+// createIn creates the file temp in dir. It creates dir if that is missing, even if it was deleted meanwhile.
 func (f *files) createIn(dir, temp string) (*os.File, error) {
 	const mode = 0o640
 	if f.isDurable(dir) {
@@ -55,8 +54,8 @@ func (f *files) createIn(dir, temp string) (*os.File, error) {
 	return f.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 }
 
-// makeDir makes dir and syncs it and all above it up to the root: what another
-// process has just made may not be durable yet.
+// makeDir creates dir and syncs it and its parents up to the root, because a directory that another process has just created may
+// not be durable yet.
 func (f *files) makeDir(dir string) error {
 	if err := f.makeMissing(dir); err != nil {
 		return err
@@ -75,12 +74,12 @@ func (f *files) makeDir(dir string) error {
 // sharedByGroup marks a directory in which several users of one group write, as Kubernetes marks the volumes of a pod.
 const sharedByGroup = fs.ModeSetgid | 0o020
 
-// makeMissing makes dir and what is missing above it. Below a directory that a group shares, the group may write in them too,
-// whatever the umask: nodes that run as other users put their files beside this one's.
+// makeMissing creates dir and its missing parents. Below a directory that a group shares, they are group-writable regardless of the
+// umask, because nodes that run as other users write there too.
 func (f *files) makeMissing(dir string) error {
 	_, err := f.root.Stat(dir)
 	if dir == "." || !errors.Is(err, fs.ErrNotExist) {
-		return f.root.MkdirAll(dir, 0o750) // which says what is in the way
+		return f.root.MkdirAll(dir, 0o750) // reports what is in the way
 	}
 	if err := f.makeMissing(path.Dir(dir)); err != nil {
 		return err
@@ -91,7 +90,7 @@ func (f *files) makeMissing(dir string) error {
 		return err
 	}
 	if above, err := f.root.Stat(path.Dir(dir)); err == nil && above.Mode()&sharedByGroup == sharedByGroup {
-		_ = f.root.Chmod(dir, 0o750|sharedByGroup) // some network file systems have no modes; who may not write is told so
+		_ = f.root.Chmod(dir, 0o750|sharedByGroup) // some network file systems have no modes; a later write reports any problem
 	}
 	return nil
 }
@@ -123,7 +122,7 @@ func (f *files) syncDir(dir string) error {
 	}
 	err = d.Sync()
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {
-		err = nil // some network file systems cannot sync a directory, and need not
+		err = nil // some network file systems neither support nor need syncing a directory
 	}
 	return errors.Join(err, d.Close())
 }
@@ -146,8 +145,7 @@ func (w *writer) Commit() error {
 	if err == nil && !w.f.noFsync {
 		err = w.file.Sync()
 	}
-	// Some file systems tell only at close that there is no space. The disk may have been
-	// silent until somebody else wrote the file.
+	// Some file systems report a full disk only at close. The disk may also have stalled until someone else wrote the file.
 	err = errors.Join(err, w.file.Close(), w.ctx.Err())
 	if err == nil {
 		err = w.f.root.Rename(w.temp, w.dest)

@@ -7,13 +7,13 @@ import (
 )
 
 const (
-	// nameNodeTimeout and dataNodeTimeout bound each read and write. The client has
-	// no contexts; a peer that is silent would block it for ever.
+	// nameNodeTimeout and dataNodeTimeout limit each read and write. The client takes no contexts, so a silent peer would block it
+	// forever.
 	nameNodeTimeout = 30 * time.Second
 	dataNodeTimeout = 60 * time.Second
 
 	dialTimeout = 10 * time.Second
-	// nextTimeout is dialTimeout where there is another name node to ask.
+	// nextTimeout replaces dialTimeout if there is another name node to try.
 	nextTimeout = 2 * time.Second
 )
 
@@ -27,9 +27,8 @@ func dial(connect, timeout time.Duration) func(ctx context.Context, network, add
 	}
 }
 
-// conn bounds each read and write, and closes after an error: the client goes on
-// with a connection whose answer it did not read, and would take it for the answer
-// to its next call.
+// conn puts a deadline on each read and write, and closes after an error. Otherwise the client would reuse a connection with an
+// unread response, and mistake that for the response to its next call.
 type conn struct {
 	net.Conn
 	timeout time.Duration

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// wrap makes err the storage's.
+// wrap converts err to a storage error.
 func (t *tree) wrap(op, name string, err error) error {
 	if err == nil {
 		return nil

@@ -1,4 +1,4 @@
-// Package hdfs keeps checkpoints in HDFS, by its native protocol.
+// Package hdfs stores checkpoints in HDFS, using its native protocol.
 package hdfs
 
 import (
@@ -27,8 +27,7 @@ const (
 // Scheme is hdfs://. A host without a port may be a name service from HADOOP_CONF_DIR, which stands for its name nodes; otherwise the port is
 // 8020. It is safe for concurrent use.
 type Scheme struct {
-	// User that the name node is told, else HADOOP_USER_NAME, else the one that the
-	// process runs as.
+	// User is sent to the name node. It defaults to HADOOP_USER_NAME, and then to the user of the process.
 	User string
 }
 
@@ -77,8 +76,7 @@ func (s Scheme) options(authority string) (hdfs.ClientOptions, hadoopconf.Hadoop
 	return options, conf, nil
 }
 
-// addresses returns the name nodes of a name service, with one of them or several, or the one
-// host.
+// addresses returns the name nodes of a name service, or the single host.
 func addresses(conf hadoopconf.HadoopConf, authority string) []string {
 	const key = "dfs.namenode.rpc-address."
 	if a := conf[key+authority]; a != "" {
@@ -122,8 +120,8 @@ type tree struct {
 	blockSize   int64 // of files, in bytes
 }
 
-// prepare lets the client fetch what it keeps, while it is not shared yet: it does
-// not lock it. What it keeps of encryption cannot be fetched here.
+// prepare fills the client's caches before the client is shared, because it does not lock them. Its encryption cache cannot be
+// filled here.
 func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) error {
 	defaults, err := t.client.ServerDefaults()
 	if err != nil {
@@ -140,8 +138,7 @@ func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) e
 	return nil
 }
 
-// sizeOf reads a number of Hadoop's configuration, as in 134217728 or 128m; otherwise where
-// there is none.
+// sizeOf parses a number in Hadoop's configuration, such as 134217728 or 128m. It returns otherwise if there is none.
 func sizeOf(text string, otherwise int64) int64 {
 	text = strings.ToLower(strings.TrimSpace(text))
 	factor := int64(1)
@@ -156,7 +153,7 @@ func sizeOf(text string, otherwise int64) int64 {
 	return otherwise
 }
 
-// checkRoot: the root must be there, and what exists of the directory be one.
+// checkRoot verifies that the root exists, and that the existing part of the path is a directory.
 func (t *tree) checkRoot(root, dir storage.Location) error {
 	if _, err := t.client.Stat(root.Path + "/"); err != nil {
 		e := t.error("open the root", "", err)

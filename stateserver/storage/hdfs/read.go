@@ -74,7 +74,7 @@ func (r *reader) Read(p []byte) (int, error) {
 
 func (r *reader) Close() error { return r.file.Close() }
 
-// Stat tells of a file.
+// Stat describes a file.
 func (t *tree) Stat(ctx context.Context, name string) (storage.FileInfo, error) {
 	if err := t.checkFile("stat", name); err != nil {
 		return storage.FileInfo{}, err
@@ -104,7 +104,7 @@ func (t *tree) List(ctx context.Context, dir string) iter.Seq2[storage.FileInfo,
 	}
 }
 
-// walk visits the files below dir until visit says false.
+// walk visits the files below dir until visit returns false.
 func (t *tree) walk(ctx context.Context, op, dir string, visit func(info storage.FileInfo, temporary bool) (bool, error)) error {
 	if err := t.checkDir(op, dir); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (t *tree) walk(ctx context.Context, op, dir string, visit func(info storage
 		for _, e := range entries {
 			name, temporary := path.Join(d, e.Name()), storage.IsUnfinished(e.Name())
 			if storage.IsHidden(e.Name()) {
-				continue // no name of ours, and nobody could delete it by it
+				continue // not one of our names, and it could not be deleted by that name
 			}
 			if e.IsDir() {
 				dirs = append(dirs, name)
@@ -201,8 +201,7 @@ func (t *tree) removeTree(dir string) (stays bool, err error) {
 	return true, err
 }
 
-// DeleteUnfinished removes files of writers that are gone. The name node tells of an
-// open file when it was begun, not when it was last written.
+// DeleteUnfinished removes abandoned files. For an open file, the name node reports the creation time, not the last write.
 func (t *tree) DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error) {
 	deleted := 0
 	err := t.walk(ctx, "delete unfinished files of", dir, func(info storage.FileInfo, temporary bool) (bool, error) {

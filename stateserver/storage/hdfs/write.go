@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Waiting for data nodes to tell the name node what they have.
+// These control the wait for data nodes to report their blocks to the name node.
 const (
 	replicatingFirst = 10 * time.Millisecond
 	replicatingMost  = time.Second
 	replicatingLimit = time.Minute
 )
 
-// writer writes beside the file's place, under a name that nobody lists.
+// writer writes next to the file's destination, under a name that listings hide.
 type writer struct {
 	ctx        context.Context
 	t          *tree
@@ -53,7 +53,7 @@ func (t *tree) Create(ctx context.Context, name string) (storage.Writer, error) 
 
 func (w *writer) Write(p []byte) (int, error) {
 	if len(p) == 0 {
-		return 0, nil // the client would ask for a block for nothing
+		return 0, nil // the client would allocate an empty block
 	}
 	if err := w.ctx.Err(); err != nil {
 		return 0, w.t.wrap("write", w.name, err)
@@ -70,7 +70,7 @@ func (w *writer) Commit() error {
 	w.done = true
 	err := w.ctx.Err()
 	if err == nil {
-		err = errors.Join(w.close(), w.ctx.Err()) // it may have taken until somebody else wrote the file
+		err = errors.Join(w.close(), w.ctx.Err()) // someone else may have written the file during the close
 	}
 	if err == nil {
 		err = w.t.client.Rename(w.temp, w.dest)
@@ -81,8 +81,7 @@ func (w *writer) Commit() error {
 	return w.t.wrap("commit", w.name, err)
 }
 
-// close closes until the name node has heard of all blocks. Until then the file is
-// whole but open.
+// close retries until all blocks are reported to the name node. Until then the file is complete but open.
 func (w *writer) close() error {
 	limit := time.Now().Add(replicatingLimit)
 	pause := backoff.New(replicatingFirst, replicatingMost)
@@ -97,13 +96,13 @@ func (w *writer) close() error {
 	}
 }
 
-// Abort removes what was written; the name node takes the lease back with it.
+// Abort removes what was written, which also releases the lease.
 func (w *writer) Abort() error {
 	if w.done {
 		return nil
 	}
 	w.done = true
-	_ = w.file.Close() // frees the connections; the file goes either way
+	_ = w.file.Close() // frees the connections; the file is deleted either way
 	err := w.t.client.Remove(w.temp)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil // its directory was deleted

@@ -13,7 +13,7 @@ import (
 // ErrNewer means that a manifest has a format that this release does not know.
 var ErrNewer = errors.New("newer format")
 
-// maxKeyGroups is the most that an operator can have.
+// maxKeyGroups is the limit for an operator.
 const maxKeyGroups = 32768
 
 // Check refuses impossible metadata: an unknown kind, a repeated operator, invalid or overlapping key groups, a gap in the output, or a path
@@ -56,8 +56,7 @@ func checkOperator(m *holdfastv1.CheckpointMetadata, o *holdfastv1.OperatorSnaps
 		return fmt.Errorf("its max parallelism is %d, not between 1 and %d", groups, maxKeyGroups)
 	}
 	if parallelism == 0 || parallelism > maxKeyGroups {
-		// It may be above the key groups: those of a co-partitioned operator are the
-		// partitions of its source.
+		// The parallelism may exceed the key groups, which for a co-partitioned operator are the partitions of its source.
 		return fmt.Errorf("its parallelism is %d, not between 1 and %d", parallelism, maxKeyGroups)
 	}
 	subtasks := slices.SortedFunc(slices.Values(o.GetSubtasks()), func(a, b *holdfastv1.SubtaskSnapshot) int {
@@ -106,20 +105,19 @@ func checkSubtask(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SubtaskSnapsho
 	return nil
 }
 
-// filesOf returns all files of a subtask, that of its operator state last.
+// filesOf returns all files of a subtask, with its operator state last.
 func filesOf(s *holdfastv1.SubtaskSnapshot) (files []*holdfastv1.SnapshotFile) {
 	for _, snapshot := range s.GetSnapshots() {
 		files = append(files, snapshot.GetFiles()...)
 	}
 	if c := s.GetOperatorState(); c != nil {
-		// That of a subtask that has finished stays for later checkpoints.
+		// The operator state of a finished subtask is reused by later checkpoints.
 		files = append(files, &holdfastv1.SnapshotFile{Handle: c, Shared: isShared(c.GetFile().GetPath())})
 	}
 	return files
 }
 
-// checkPlace: a file stands where the layout has it, so that it is deleted with
-// what it belongs to and with nothing else.
+// checkPlace verifies that a file is where the layout puts it, so that it is deleted only with its owner.
 func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) error {
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
 		switch {
@@ -152,7 +150,7 @@ func Files(m *holdfastv1.CheckpointMetadata) []File {
 			for _, f := range filesOf(s) {
 				h, err := storage.HandleOf(f.GetHandle())
 				if err != nil || h.File == nil || seen[h.File.Path] {
-					continue // Check has refused the error
+					continue // Check has already refused this
 				}
 				seen[h.File.Path] = true
 				files = append(files, File{Handle: *h.File, Shared: f.GetShared(), OperatorUID: o.GetOperator().GetUid(), Subtask: s.GetIndex()})
@@ -180,9 +178,9 @@ type File struct {
 	Shared      bool
 	OperatorUID string
 	Subtask     uint32
-	// Output is set where it has output for a sink: the checkpoint of it.
+	// Output is the checkpoint whose sink output the file holds, or 0.
 	Output uint64
-	// InFlight: it has records that were on their way between subtasks.
+	// InFlight is set if the file holds in-flight records.
 	InFlight bool
 }
 

@@ -1,5 +1,5 @@
-// Package metadata is the manifest _metadata of a checkpoint or savepoint: what it
-// is of, and every file that belongs to it. ../DESIGN.md has the format.
+// Package metadata implements the manifest _metadata, which identifies a checkpoint or savepoint and lists all its files.
+// ../DESIGN.md specifies the format.
 package metadata
 
 import (
@@ -8,9 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// base returns the directory that the paths in a manifest are relative to: that of the
-// job for a checkpoint, which stands in chk-N below it, and that of the manifest
-// for a savepoint.
+// base returns the directory that the paths in a manifest are relative to. For a checkpoint, whose manifest is in chk-N, that is
+// the job's directory. For a savepoint it is the manifest's directory.
 func base(dir string, kind holdfastv1.SnapshotKind) string {
 	if kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
 		return dir

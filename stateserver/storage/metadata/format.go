@@ -16,14 +16,14 @@ import (
 const (
 	magic = "HOLDFAST"
 
-	// formatVersion is that of the frame and of what the fields mean. A manifest has the lowest one that it can be
-	// read by: 2 where a state has migrations, so that versions stand before its values, or records were in flight; 3 where
-	// lists or maps are kept by entry; 4 where a sink is gathered or has packs.
+	// formatVersion covers the frame and the meaning of the fields. A manifest has the lowest version that can express it: 2 if a
+	// state has migrations, which prefix its values with versions, or if records were in flight; 3 if lists or maps are stored by
+	// entry; 4 if a sink is gathered or has packs.
 	formatVersion = 4
 
 	frameSize = len(magic) + 4 + 8 // before the payload
 
-	// MaxSize is the most bytes of a manifest.
+	// MaxSize is the size limit of a manifest.
 	MaxSize = 1 << 30
 )
 

@@ -9,14 +9,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Snapshot is a checkpoint or savepoint that was found by its URL.
+// Snapshot is a checkpoint or savepoint opened by its URL.
 type Snapshot struct {
 	Metadata *holdfastv1.CheckpointMetadata
-	// Files is what the paths of Metadata are relative to.
+	// Files is the directory that the paths in Metadata are relative to.
 	Files storage.Storage
 	// Dir is the directory of the manifest in Files.
 	Dir string
-	// SHA256 is the hash that the manifest ends with, of all bytes before.
+	// SHA256 is the hash at the end of the manifest, which covers all preceding bytes.
 	SHA256 [sha256.Size]byte
 }
 

@@ -26,14 +26,14 @@ func Write(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.Che
 	})
 }
 
-// Read reads the manifest in dir of s. Errors name the file: storage.ErrNotFound
-// where there is none, storage.ErrCorrupt, ErrNewer, and what the storage says.
+// Read reads the manifest in dir of s. It returns storage.ErrNotFound, storage.ErrCorrupt, ErrNewer or an error of the storage; all
+// name the file.
 func Read(ctx context.Context, s storage.Storage, dir string) (*holdfastv1.CheckpointMetadata, error) {
 	m, _, err := readSum(ctx, s, dir)
 	return m, err
 }
 
-// readSum is Read with the hash that the manifest ends with.
+// readSum is like Read, but also returns the manifest's hash.
 func readSum(ctx context.Context, s storage.Storage, dir string) (m *holdfastv1.CheckpointMetadata, sum [sha256.Size]byte, err error) {
 	url := storage.JoinURL(s.URL(), nameIn(dir))
 	b, err := read(ctx, s, dir)

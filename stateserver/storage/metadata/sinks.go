@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// checkSinks refuses sinks that cannot be of a checkpoint: one twice, one whose id is
-// not made of job, operator and subtask, and units that do not follow each other.
+// checkSinks refuses a duplicate sink, a sink whose id does not consist of job, operator and subtask, and units that are not
+// consecutive.
 func checkSinks(m *holdfastv1.CheckpointMetadata) error {
 	seen := map[string]bool{}
 	for _, s := range m.GetSinks() {
@@ -62,7 +62,7 @@ func gathered(s *holdfastv1.SinkSnapshot) bool {
 	return rest == s.GetOperatorUid()+"/all"
 }
 
-// HasGatheredOrPacked reports whether a manifest has a gathered sink or a pack, which came with format 4.
+// HasGatheredOrPacked reports whether a manifest has a gathered sink or a pack, which require format 4.
 func HasGatheredOrPacked(m *holdfastv1.CheckpointMetadata) bool {
 	return slices.ContainsFunc(m.GetSinks(), func(s *holdfastv1.SinkSnapshot) bool {
 		return gathered(s) || slices.ContainsFunc(s.GetUnits(), func(u *holdfastv1.OutputUnit) bool { return u.GetPack() != nil })
@@ -124,14 +124,14 @@ func ContentOf(u *holdfastv1.OutputUnit) (storage.Handle, error) {
 	return storage.HandleOf(u.GetContent())
 }
 
-// isShared tells by its path whether other checkpoints may name a file.
+// isShared reports, by its path, whether other checkpoints may refer to a file.
 func isShared(file string) bool { return strings.HasPrefix(file, storage.SharedDir+"/") }
 
 // outputFiles returns the files of the sinks.
 func outputFiles(m *holdfastv1.CheckpointMetadata) (files []File) {
 	for _, s := range m.GetSinks() {
 		for _, u := range s.GetUnits() {
-			handles, _ := contentsOf(u) // Check has refused the error
+			handles, _ := contentsOf(u) // Check has already refused this
 			for _, h := range handles {
 				if h.File == nil {
 					continue

@@ -23,15 +23,15 @@ const (
 	Missing   Fault = "missing"
 	Truncated Fault = "truncated"
 	TooLong   Fault = "too long"
-	Flipped   Fault = "flipped" // the right size, and other bytes
-	Foreign   Fault = "foreign" // there, and not named by the manifest
+	Flipped   Fault = "flipped" // the right size but different bytes
+	Foreign   Fault = "foreign" // present but not in the manifest
 )
 
-// Problem is one file that is not as the manifest says.
+// Problem is one file that does not match the manifest.
 type Problem struct {
 	Path  string // relative, as in the manifest
 	Fault Fault
-	// Who needs it; "" and 0 for a foreign file.
+	// OperatorUID and Subtask identify the owner; they are "" and 0 for a foreign file.
 	OperatorUID string
 	Subtask     uint32
 	Detail      string
@@ -131,7 +131,7 @@ func verifyFile(ctx context.Context, s storage.Storage, f File) (*Problem, error
 	return nil, nil
 }
 
-// findForeign lists what stands in the directory of the manifest and is not named.
+// findForeign lists the files in the manifest's directory that it does not name.
 func findForeign(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata, files []File) ([]Problem, error) {
 	own := ""
 	if m.GetKind() == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {

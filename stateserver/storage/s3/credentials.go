@@ -17,12 +17,11 @@ import (
 )
 
 const (
-	// credentialsTimeout bounds asking a metadata service that may not exist.
+	// credentialsTimeout limits requests to a metadata service that may not exist.
 	credentialsTimeout = 5 * time.Second
-	// renewAgain is how long after a renewal that failed the next one is tried, while the
-	// old credentials are good.
+	// renewAgain is the delay before a failed renewal is retried while the old credentials are valid.
 	renewAgain = 30 * time.Second
-	// lookAgain is how long requests are not signed before all sources are asked again.
+	// lookAgain is how long requests stay unsigned before all sources are tried again.
 	lookAgain = 5 * time.Second
 )
 
@@ -30,13 +29,13 @@ const (
 type source struct {
 	name string
 	credentials.Provider
-	// fixed ones have the same until the process ends.
+	// fixed is set if the credentials never change in this process.
 	fixed bool
-	// must: somebody has said that there are some, so a failure is one.
+	// must is set if credentials were configured here, so a failure is an error.
 	must bool
 }
 
-// sources returns the places to look in, in their order.
+// sources returns the credential sources in order of precedence.
 func (c Config) sources() []source {
 	if c.AccessKey != "" {
 		static := &credentials.Static{Value: credentials.Value{
@@ -52,11 +51,11 @@ func (c Config) sources() []source {
 	}
 }
 
-// roleVariables are what Amazon's platforms set for a process that has a role. Where none
-// is set, a metadata service that does not answer is one that is not there.
+// roleVariables are the variables that Amazon's platforms set for a process with a role. If none is set, a silent metadata service
+// is assumed not to exist.
 var roleVariables = []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"}
 
-// metadataProxy is that of the environment, which no metadata service is behind.
+// metadataProxy returns the environment's proxy, except for metadata services, which are never behind one.
 func metadataProxy(r *http.Request) (*url.URL, error) {
 	if ip := net.ParseIP(r.URL.Hostname()); ip != nil && (ip.IsLinkLocalUnicast() || ip.IsPrivate() || ip.IsLoopback()) {
 		return nil, nil
@@ -64,9 +63,8 @@ func metadataProxy(r *http.Request) (*url.URL, error) {
 	return http.ProxyFromEnvironment(r)
 }
 
-// keys implements credentials.Provider. The first source that has credentials stays the
-// one. Where a renewal fails, the old ones are used until they expire: a role is renewed
-// long before that, and one answer that does not come is no reason to be refused.
+// keys implements credentials.Provider. It sticks to the first source that has credentials. If a renewal fails, the old credentials
+// are used until they expire. Roles are renewed long before that, so one lost response does not fail requests.
 type keys struct {
 	sources []source
 	now     func() time.Time
@@ -74,16 +72,15 @@ type keys struct {
 	mu      sync.Mutex
 	from    *source // nil: none had any yet
 	value   credentials.Value
-	renewAt time.Time // of a renewal that failed; zero: from says when
-	// refused: the server does not take value any more. before is the one that it refused
-	// last.
+	renewAt time.Time // set after a failed renewal; if zero, from decides
+	// refused is set if the server no longer accepts value. before is the value that it refused last.
 	refused bool
 	before  credentials.Value
 }
 
 func newKeys(sources []source) *keys { return &keys{sources: sources, now: time.Now} }
 
-// errNoCredentials says that credentials cannot be had now.
+// errNoCredentials means that credentials are currently unavailable.
 type errNoCredentials struct{ err error }
 
 func (e errNoCredentials) Error() string { return e.err.Error() }
@@ -109,8 +106,7 @@ func (k *keys) RetrieveWithCredContext(cc *credentials.CredContext) (credentials
 	return k.value, nil
 }
 
-// find looks through the sources. Where none has credentials, requests are not signed:
-// some servers take them.
+// find tries the sources in order. If none has credentials, requests are unsigned, which some servers accept.
 func (k *keys) find(cc *credentials.CredContext) (credentials.Value, error) {
 	for i, s := range k.sources {
 		v, err := ask(cc, s)
@@ -162,8 +158,7 @@ func (k *keys) IsExpired() bool {
 	}
 }
 
-// refuse is told that the server takes the credentials no more. renews reports whether
-// there may be others by now.
+// refuse notes that the server no longer accepts the credentials. renews reports whether new ones may be available.
 func (k *keys) refuse() (renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -174,14 +169,14 @@ func (k *keys) refuse() (renews bool) {
 	return true
 }
 
-// anonymous reports whether requests are not signed, as no source has credentials.
+// anonymous reports whether requests are unsigned because no source has credentials.
 func (k *keys) anonymous() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.from == nil
 }
 
-// where tells people where the credentials are from, or where there are none.
+// where describes for messages where the credentials came from, or where none were found.
 func (k *keys) where() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// wrap makes err the storage's.
+// wrap converts err to a storage error.
 func (b *bucket) wrap(op, name string, err error) error {
 	if err == nil {
 		return nil
@@ -37,10 +37,10 @@ func (b *bucket) wrap(op, name string, err error) error {
 		e.Kind = storage.ErrRejected
 		e.Remedy = "write s3.endpoint with http://"
 	}
-	return e // else of the network, or of the context: it may heal
+	return e // a network or context error, which may be transient
 }
 
-// rows are the answers that say more than their status.
+// rows lists the responses that mean more than their status.
 var rows = []struct {
 	codes  []string
 	kind   error
@@ -64,7 +64,7 @@ var rows = []struct {
 	},
 	{codes: []string{"XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "QuotaExceeded", "InsufficientStorage"}, kind: storage.ErrNoSpace, remedy: "free space there, or name another bucket"},
 	{codes: []string{"InvalidRange"}, kind: storage.ErrCorrupt},
-	// What goes wrong on the way, and what others did to an upload meanwhile.
+	// Transmission errors, and concurrent changes to an upload.
 	{
 		codes: []string{
 			"RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch", "NoSuchUpload", "InvalidPart", "InvalidPartOrder",
@@ -75,7 +75,7 @@ var rows = []struct {
 
 const badKeys = "look at AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the nodes, or at s3.access-key and s3.secret-key"
 
-// judge fills in what an answer means.
+// judge classifies a response, and sets the kind and remedy of the error.
 func (b *bucket) judge(e *storage.Error, r minio.ErrorResponse) {
 	if r.Message != "" {
 		e.Err = fmt.Errorf("%s (%s)", r.Message, r.Code)
@@ -90,7 +90,7 @@ func (b *bucket) judge(e *storage.Error, r minio.ErrorResponse) {
 	case r.Code == "ExpiredToken" || r.Code == "ExpiredTokenException" || r.Code == "TokenRefreshRequired":
 		e.Kind, e.Remedy = storage.ErrAccessDenied, "give the nodes new credentials: those of "+b.s.keys.where()+" have expired"
 		if b.s.keys.refuse() {
-			e.Kind = storage.ErrUnavailable // the next try asks for others
+			e.Kind = storage.ErrUnavailable // the next try fetches new credentials
 		}
 		return
 	case r.Code == "AccessDenied" && b.s.keys.anonymous():
@@ -116,8 +116,7 @@ func (b *bucket) fill(remedy string, r minio.ErrorResponse) string {
 	return strings.NewReplacer("{bucket}", b.name, "{url}", b.url, "{region}", region).Replace(remedy)
 }
 
-// kindOfStatus is for codes that servers other than Amazon's make up: of what the server
-// has understood and refuses, only some heals by itself.
+// kindOfStatus classifies the error codes of servers other than Amazon's by their status. Only some refusals are transient.
 func kindOfStatus(status int) error {
 	switch status {
 	case http.StatusForbidden, http.StatusUnauthorized:
@@ -137,16 +136,16 @@ func kindOfStatus(status int) error {
 	return storage.ErrUnavailable
 }
 
-// statusClientClosed is what nginx says of a connection that broke.
+// statusClientClosed is nginx's status for a broken connection.
 const statusClientClosed = 499
 
-// wantsMD5 reports whether a bucket takes only requests with a hash of their body.
+// wantsMD5 reports whether a bucket accepts only requests with a hash of their body.
 func wantsMD5(err error) bool {
 	var r minio.ErrorResponse
 	return errors.As(err, &r) && (r.Code == "MissingContentMD5" || r.Code == "InvalidRequest" && strings.Contains(r.Message, "Content-MD5"))
 }
 
-// isCode says whether err is the answer with this code.
+// isCode reports whether err is a response with this code.
 func isCode(err error, code string) bool {
 	var r minio.ErrorResponse
 	return errors.As(err, &r) && r.Code == code

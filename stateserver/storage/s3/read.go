@@ -52,7 +52,7 @@ func setRange(opts *minio.GetObjectOptions, offset, length int64) error {
 	}
 }
 
-// openNothing returns a range without bytes, which S3 has no words for.
+// openNothing returns an empty range, which S3 cannot express.
 func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
 	info, err := b.Stat(ctx, name)
 	if err != nil {
@@ -67,7 +67,7 @@ func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io
 	return io.NopCloser(bytes.NewReader(nil)), nil
 }
 
-// reader counts: an answer may have fewer bytes than the range.
+// reader counts bytes, because a response may be shorter than the range.
 type reader struct {
 	b    *bucket
 	name string
@@ -92,7 +92,7 @@ func (r *reader) Read(p []byte) (int, error) {
 
 func (r *reader) Close() error { return r.body.Close() }
 
-// Stat tells of an object.
+// Stat describes an object.
 func (b *bucket) Stat(ctx context.Context, name string) (storage.FileInfo, error) {
 	if err := b.checkFile("stat", name); err != nil {
 		return storage.FileInfo{}, err
@@ -117,7 +117,7 @@ func (b *bucket) List(ctx context.Context, dir string) iter.Seq2[storage.FileInf
 				return
 			}
 			if strings.HasSuffix(o.Key, "/") {
-				continue // what some tools write for a directory
+				continue // a directory marker, which some tools write
 			}
 			if !yield(storage.FileInfo{Name: b.nameOf(o.Key), Size: o.Size, Modified: o.LastModified}, nil) {
 				return
@@ -170,8 +170,7 @@ func (b *bucket) DeleteAll(ctx context.Context, dir string) error {
 	return errors.Join(append(errs, err)...)
 }
 
-// DeleteUnfinished aborts uploads by the time at which they began: S3 does not tell
-// when the last part came.
+// DeleteUnfinished aborts uploads by their start time, because S3 does not report when the last part arrived.
 func (b *bucket) DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error) {
 	if err := b.checkDir("delete unfinished files of", dir); err != nil {
 		return 0, err
@@ -181,7 +180,7 @@ func (b *bucket) DeleteUnfinished(ctx context.Context, dir string, before time.T
 
 func (b *bucket) deleteUploads(ctx context.Context, dir string, which func(minio.ObjectMultipartInfo) bool) (int, error) {
 	const op = "delete unfinished files of"
-	ctx, cancel := context.WithCancel(ctx) // lets the listing end where this returns early
+	ctx, cancel := context.WithCancel(ctx) // ends the listing on an early return
 	defer cancel()
 	deleted := 0
 	for u := range b.core.ListIncompleteUploads(ctx, b.name, b.below(dir), true) {

@@ -9,13 +9,12 @@ import (
 	"sync"
 )
 
-// maxRedirectBody bounds what is read of a redirect: an error of a few lines.
+// maxRedirectBody limits how much of a redirect's body is read. It is an error of a few lines.
 const maxRedirectBody = 64 << 10
 
-// redirects gives an answer that redirects an upload only after the connection has
-// let go of the upload's body. The HTTP client closes that body as soon as it sees such
-// an answer, while the connection may still read it, and the S3 client's bodies, which
-// sign what is read, do not bear that.
+// redirects delays a response that redirects an upload until the connection has released the upload's body. The HTTP client closes
+// the body as soon as it sees such a response, while the connection may still be reading it. The S3 client's bodies sign what is
+// read, and are not safe against that race.
 type redirects struct {
 	base http.RoundTripper
 }
@@ -33,7 +32,7 @@ func (t redirects) RoundTrip(req *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	contents, err := io.ReadAll(io.LimitReader(resp.Body, maxRedirectBody))
-	_ = resp.Body.Close() // the connection ends here, or has sent all
+	_ = resp.Body.Close() // the connection ends here, or has sent everything
 	if err != nil {
 		return nil, fmt.Errorf("read a redirect: %w", err)
 	}
@@ -46,7 +45,7 @@ func (t redirects) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// sentBody says when the connection is done with a body.
+// sentBody signals when the connection is done with a body.
 type sentBody struct {
 	io.ReadCloser
 	once   sync.Once

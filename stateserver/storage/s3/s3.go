@@ -1,5 +1,4 @@
-// Package s3 keeps checkpoints in a bucket of S3 or of a server that speaks its
-// protocol.
+// Package s3 stores checkpoints in a bucket of S3 or of a compatible server.
 package s3
 
 import (
@@ -23,32 +22,30 @@ import (
 
 // Config holds the address, credentials and options for an S3 server. The zero value means Amazon S3 with credentials from the environment.
 type Config struct {
-	// Endpoint is host:port or a URL; http:// is plain, everything else TLS.
+	// Endpoint is host:port or a URL. TLS is used unless the scheme is http://.
 	Endpoint string
-	// PathStyle puts the bucket into the path, HostStyle into the host name. With neither
-	// it is in the host name where the server is Amazon's, Google's or Alibaba's.
+	// PathStyle puts the bucket into the path, and HostStyle into the host name. With neither, the host name is used for the
+	// servers of Amazon, Google and Alibaba.
 	PathStyle, HostStyle bool
-	// Region, else AWS_REGION or AWS_DEFAULT_REGION, else the bucket is asked.
+	// Region defaults to AWS_REGION or AWS_DEFAULT_REGION, and then to the region that the bucket reports.
 	Region string
-	// AccessKey and SecretKey, else AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, else
-	// ~/.aws/credentials, else the role of the machine. SessionToken is that of keys that
-	// expire.
+	// AccessKey and SecretKey default to AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, then to ~/.aws/credentials, and then to the
+	// machine's role. SessionToken accompanies temporary keys.
 	AccessKey, SecretKey, SessionToken string
-	// Encryption is how the server is to encrypt what it keeps: sse-s3, or sse-kms with
-	// KMSKey or the bucket's own. Empty or none: as the bucket says.
+	// Encryption selects server-side encryption: sse-s3, or sse-kms with KMSKey or the bucket's key. If it is empty or none, the
+	// bucket's setting applies.
 	Encryption, KMSKey string
 	// ACL is the canned ACL of files, as in BucketOwnerFullControl or
 	// bucket-owner-full-control.
 	ACL string
-	// Timeout is how long the server may be silent in the middle of a request. 0: a minute.
+	// Timeout is how long the server may be silent in the middle of a request. 0 means a minute.
 	Timeout time.Duration
 }
 
 const (
 	defaultEndpoint = "s3.amazonaws.com"
 
-	// tries is how often one request is sent; beyond that the whole file is tried
-	// again by those who can.
+	// tries is how often one request is sent. After that, callers that can do so retry the whole file.
 	tries = 5
 )
 
@@ -77,12 +74,12 @@ func NewScheme(c Config) (*Scheme, error) {
 		return nil, fmt.Errorf("s3.endpoint %q: %w", c.Endpoint, err)
 	}
 	if c.Endpoint != "" {
-		core.SetS3EnableDualstack(false) // the name that was given may be all that is allowed
+		core.SetS3EnableDualstack(false) // the configured host name may be the only one allowed
 	}
 	return &Scheme{core: core, keys: keys, put: put, hostStyle: c.HostStyle}, nil
 }
 
-// lookup returns where the bucket stands. An IP address has no names below it.
+// lookup returns whether the bucket goes into the path or the host name. An IP address has no subdomains.
 func (c Config) lookup(host string) minio.BucketLookupType {
 	name, _, err := net.SplitHostPort(host)
 	if err != nil {
@@ -122,14 +119,14 @@ func (c Config) region() string {
 	return ""
 }
 
-// Scheme is s3://. It may be used concurrently.
+// Scheme is s3://. It is safe for concurrent use.
 type Scheme struct {
 	core *minio.Core
 	keys *keys
 	put  minio.PutObjectOptions
-	// hostStyle: somebody has said that the server has a host name for each bucket.
+	// hostStyle is set if the configuration says that each bucket has its own host name.
 	hostStyle bool
-	// md5: a bucket has asked for the hash of each request, as those with Object Lock do.
+	// md5 is set once a bucket has required a hash of each request, as those with Object Lock do.
 	md5 atomic.Bool
 }
 
@@ -157,8 +154,7 @@ func (b *bucket) URL() string { return b.url }
 
 func (b *bucket) Close() error { return nil }
 
-// key returns the object of a name, or the prefix of a directory's objects without its
-// slash.
+// key returns the object key of a name. For a directory, that is the prefix without its slash.
 func (b *bucket) key(name string) string {
 	switch {
 	case b.prefix == "":
@@ -178,7 +174,7 @@ func (b *bucket) below(dir string) string {
 	return ""
 }
 
-// name is the name of an object.
+// nameOf returns the name for an object key.
 func (b *bucket) nameOf(key string) string { return strings.TrimPrefix(key, b.below("")) }
 
 func (b *bucket) checkFile(op, name string) error {

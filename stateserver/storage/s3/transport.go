@@ -17,8 +17,8 @@ const (
 	dialTimeout = 10 * time.Second
 )
 
-// newTransport gives connections that end when the server is silent for the timeout:
-// nothing else bounds the body of an answer.
+// newTransport returns a transport whose connections end when the server is silent for the timeout. Nothing else limits the time
+// for a response body.
 func newTransport(secure bool, timeout time.Duration) (*http.Transport, error) {
 	t, err := minio.DefaultTransport(secure)
 	if err != nil {
@@ -34,11 +34,11 @@ func newTransport(secure bool, timeout time.Duration) (*http.Transport, error) {
 		return &conn{Conn: c, timeout: timeout}, nil
 	}
 	t.ResponseHeaderTimeout = timeout
-	t.IdleConnTimeout = timeout / 2 // before conn takes an idle one for a silent one
+	t.IdleConnTimeout = timeout / 2 // close idle connections before conn mistakes them for silent ones
 	return t, nil
 }
 
-// conn bounds each read and write. What is written gives the answer its time again.
+// conn puts a deadline on each read and write. A write also extends the deadline of the response.
 type conn struct {
 	net.Conn
 	timeout time.Duration

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// singlePut is up to which size a file is one request; larger ones are multipart.
+	// singlePut is the largest file that is sent in one request. Larger ones use multipart uploads.
 	singlePut = 10 << 20
 
 	// A file that outgrows smallFile moves into one of the buffers.
@@ -27,18 +27,17 @@ const (
 	// partSize times the 10,000 parts that S3 allows is the largest file, 156 GiB.
 	partSize = 16 << 20
 
-	// partsAtOnce are uploaded at a time, for each file that is written.
+	// partsAtOnce is how many parts of each file are uploaded at a time.
 	partsAtOnce = 2
 )
 
-// buffers have room for a file of one request.
+// buffers each hold a file that fits one request.
 var buffers = sync.Pool{New: func() any { return new([singlePut]byte) }}
 
 // errGivenUp ends an upload.
 var errGivenUp = errors.New("the upload was aborted")
 
-// writer collects the first bytes; more than singlePut go into a multipart upload
-// while they come.
+// writer buffers the first bytes. Beyond singlePut it streams them into a multipart upload.
 type writer struct {
 	ctx  context.Context
 	b    *bucket
@@ -81,8 +80,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	return n, w.b.wrap("write", w.name, err)
 }
 
-// start begins the multipart upload. What fails in it is the error of the next
-// Write, and of Commit.
+// start starts the multipart upload. The next Write, and Commit, return its error.
 func (w *writer) start() {
 	r, pipe := io.Pipe()
 	w.pipe, w.ended = pipe, make(chan error, 1)
@@ -97,7 +95,7 @@ func (w *writer) start() {
 	}()
 }
 
-// putOptions returns what every file is written with.
+// putOptions returns the options for writing every file.
 func (c Config) putOptions() (minio.PutObjectOptions, error) {
 	o := minio.PutObjectOptions{PartSize: partSize, ContentType: "application/octet-stream"}
 	switch strings.ToLower(c.Encryption) {
@@ -121,7 +119,7 @@ func (c Config) putOptions() (minio.PutObjectOptions, error) {
 	return o, nil
 }
 
-// cannedACL returns a canned ACL as S3 writes it; Hadoop writes BucketOwnerFullControl.
+// cannedACL returns a canned ACL in S3's spelling; Hadoop writes BucketOwnerFullControl.
 func cannedACL(name string) string {
 	var out strings.Builder
 	for i, c := range name {
@@ -160,7 +158,7 @@ func (w *writer) Commit() error {
 	return w.b.wrap("commit", w.name, <-w.ended)
 }
 
-// putFirst writes a file that is one request.
+// putFirst writes a file in one request.
 func (w *writer) putFirst() error {
 	_, err := w.b.core.Client.PutObject(w.ctx, w.b.name, w.b.key(w.name), bytes.NewReader(w.first), int64(len(w.first)), w.b.options())
 	return err

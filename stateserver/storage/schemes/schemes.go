@@ -1,5 +1,4 @@
-// Package schemes makes the registry of checkpoint storage that a node or a command
-// has, with every scheme of this build.
+// Package schemes builds the checkpoint storage registry of a node or a command, with every scheme of this build.
 package schemes
 
 import (
@@ -14,7 +13,7 @@ import (
 
 // Config holds the settings of all storage schemes.
 type Config struct {
-	// AllowedRoots are URLs of the directories below which others may be named.
+	// AllowedRoots are the URLs of the directories below which jobs and callers may choose theirs.
 	AllowedRoots []string
 	S3           config.S3
 	// NoFsync is for tests and benchmarks.

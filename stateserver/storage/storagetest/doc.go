@@ -1,3 +1,2 @@
-// Package storagetest is for tests: the suite that every storage passes (Run), and
-// a storage that fails on demand (Faulty).
+// Package storagetest has the test suite that every storage must pass (Run), and a storage that fails on demand (Faulty).
 package storagetest

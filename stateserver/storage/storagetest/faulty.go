@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Op is an operation of a storage, or of a file of it.
+// Op is an operation on a storage or on one of its files.
 type Op string
 
-// The operations that can fail.
+// These operations can fail.
 const (
 	OpCreate           Op = "create"
 	OpWrite            Op = "write" // each Write of a writer
@@ -33,22 +33,22 @@ const (
 
 // Fault makes operations fail.
 type Fault struct {
-	Op    Op                     // which; OpAny: all of them
-	After int                    // operations of this kind that work first
-	Times int                    // how many fail then; 0: all until the fault is lifted
-	Err   error                  // what they fail with; nil: they do not fail, see Delay
+	Op    Op                     // the operation that fails; OpAny means all
+	After int                    // how many such operations succeed first
+	Times int                    // how many then fail; 0 means all until the fault is lifted
+	Err   error                  // their error; if nil, they are only delayed
 	Delay time.Duration          // how long each waits before it fails or works
-	Match func(name string) bool // only these files; nil: all
+	Match func(name string) bool // selects the files; nil means all
 }
 
-// Full returns a disk that is full.
+// Full returns the fault of a full disk.
 func Full() Fault {
 	return Fault{Op: OpWrite, Err: &storage.Error{
 		Op: "write", URL: "fault:", Kind: storage.ErrNoSpace, Err: errors.New("no space left on device"), Remedy: "free space there",
 	}}
 }
 
-// Outage returns a storage that does not answer.
+// Outage returns the fault of a storage that does not respond.
 func Outage() Fault {
 	return Fault{Op: OpAny, Err: &storage.Error{
 		Op: "reach", URL: "fault:", Kind: storage.ErrUnavailable, Err: errors.New("connection refused"),
@@ -70,15 +70,15 @@ type injected struct {
 	seen, failed int
 }
 
-// New puts faults before s.
+// New wraps s so that faults can be injected.
 func New(s storage.Storage) *Faulty {
 	return &Faulty{Storage: s, faults: map[int]*injected{}, calls: map[Op]int{}}
 }
 
-// Unwrap returns the storage behind.
+// Unwrap returns the wrapped storage.
 func (f *Faulty) Unwrap() storage.Storage { return f.Storage }
 
-// Inject begins a fault and gives what lifts it.
+// Inject starts a fault, and returns a function that lifts it.
 func (f *Faulty) Inject(fault Fault) (lift func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -207,7 +207,7 @@ func (r *faultyReader) Read(p []byte) (int, error) {
 	return r.ReadCloser.Read(p)
 }
 
-// Stat tells of a file.
+// Stat describes a file.
 func (f *Faulty) Stat(ctx context.Context, name string) (storage.FileInfo, error) {
 	if err := f.meet(ctx, OpStat, name); err != nil {
 		return storage.FileInfo{}, err
@@ -242,7 +242,7 @@ func (f *Faulty) DeleteAll(ctx context.Context, dir string) error {
 	return f.Storage.DeleteAll(ctx, dir)
 }
 
-// DeleteUnfinished removes what writers left.
+// DeleteUnfinished removes abandoned files.
 func (f *Faulty) DeleteUnfinished(ctx context.Context, dir string, before time.Time) (int, error) {
 	if err := f.meet(ctx, OpDeleteUnfinished, dir); err != nil {
 		return 0, err

@@ -17,22 +17,20 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Config is what the suite needs to know of a storage.
+// Config describes a storage to the suite.
 type Config struct {
-	// Open gives a storage of an empty directory that is the test's own. The suite
-	// closes it.
+	// Open returns a storage on an empty directory that only this test uses. The suite closes it.
 	Open func(t *testing.T) storage.Storage
-	// Reopen gives the same directory as another process would see it.
+	// Reopen returns the same directory as another process would see it.
 	Reopen func(t *testing.T, s storage.Storage) storage.Storage
-	// Large is the size of the largest file that is written; 0: 40 MiB.
+	// Large is the size of the largest file that is written; 0 means 40 MiB.
 	Large int
 }
 
-// begun is how many bytes a storage has taken some of before Commit, whatever it
-// collects first.
+// begun is large enough that every storage has flushed some bytes before Commit.
 const begun = 11 << 20
 
-// Run is the suite that every storage of files passes.
+// Run runs the suite that every storage with files must pass.
 func Run(t *testing.T, c Config) {
 	if c.Large == 0 {
 		c.Large = 40 << 20
@@ -71,7 +69,7 @@ func Run(t *testing.T, c Config) {
 	}
 }
 
-// Contents are n bytes that depend on the seed.
+// Contents returns n bytes that depend on the seed.
 func Contents(seed uint64, n int) []byte {
 	b := make([]byte, n)
 	src := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16), 1})
@@ -86,7 +84,7 @@ func Write(t *testing.T, s storage.Storage, name string, contents []byte) storag
 	if err != nil {
 		t.Fatalf("create %s: %v", name, err)
 	}
-	// In pieces of an odd size, as writers do.
+	// Write in pieces of an odd size, as real writers do.
 	for piece := range slices.Chunk(contents, 30011) {
 		if n, err := w.Write(piece); err != nil || n != len(piece) {
 			t.Fatalf("write %s: %d of %d bytes, %v", name, n, len(piece), err)
@@ -276,7 +274,7 @@ func list(t *testing.T, _ Config, s storage.Storage) {
 			t.Errorf("list has %+v, %v", info, err)
 		}
 	}
-	// Stopping in the middle.
+	// Stop in the middle.
 	for i := range 5 {
 		Write(t, s, fmt.Sprintf("many/%d", i), nil)
 	}
@@ -323,7 +321,7 @@ func deleteAll(t *testing.T, _ Config, s storage.Storage) {
 			t.Fatalf("delete all: %v", err)
 		}
 	}
-	_ = w.Abort() // it may say that its file is gone
+	_ = w.Abort() // it may report that its file is gone
 	wantListed(t, s, "", "chk-10/a", "chk-2/a")
 	if n, err := s.DeleteUnfinished(t.Context(), "chk-1", time.Now().Add(time.Hour)); n != 0 || err != nil {
 		t.Errorf("delete all left %d unfinished files (%v)", n, err)
@@ -466,7 +464,7 @@ func otherProcess(t *testing.T, c Config, s storage.Storage) {
 	wantKind(t, "a mark that nobody planted", storage.CheckMark(t.Context(), other, "mark-none"), storage.ErrNotFound)
 	require.NoError(t, other.DeleteAll(t.Context(), "chk-1"))
 	wantListed(t, s, "", mark)
-	Write(t, s, "chk-1/g", nil) // the directory is gone, and made again
+	Write(t, s, "chk-1/g", nil) // recreates the deleted directory
 	wantListed(t, other, "chk-1", "chk-1/g")
 }
 

@@ -12,11 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// quick is a policy for faults of a test.
+// quick is a retry policy with short delays, for tests.
 var quick = storage.RetryPolicy{Initial: time.Millisecond, Max: 10 * time.Millisecond, Elapsed: 20 * time.Second}
 
-// retries: what fails now and then is written and read all the same, by several at a
-// time.
+// retries checks that concurrent writes and reads succeed despite intermittent failures.
 func retries(t *testing.T, _ Config, s storage.Storage) {
 	f := New(s)
 	for _, op := range []Op{OpCreate, OpWrite, OpCommit, OpOpen, OpRead} {
@@ -56,7 +55,7 @@ func write(contents []byte) func(io.Writer) error {
 	}
 }
 
-// resumed: a reader that breaks goes on where it was.
+// resumed checks that a broken read continues at its offset.
 func resumed(t *testing.T, s storage.Storage) {
 	contents := Contents(5, 500_000)
 	h := Write(t, s, "resumed", contents)
@@ -76,7 +75,7 @@ func resumed(t *testing.T, s storage.Storage) {
 	}
 }
 
-// full: what is permanent is not tried again, and what failed leaves nothing.
+// full checks that a permanent error is not retried, and that a failed write leaves nothing.
 func full(t *testing.T, s storage.Storage) {
 	f := New(s)
 	defer f.Inject(Full())()

@@ -90,7 +90,7 @@ func (s *Server) listUploads(w http.ResponseWriter, bucket, prefix string) {
 	answer(w, out)
 }
 
-// multipart is one request of an upload in parts.
+// multipart serves one request of a multipart upload.
 func (s *Server) multipart(w http.ResponseWriter, r *http.Request, key string) {
 	id := r.URL.Query().Get("uploadId")
 	body, err := bodyOf(r)

@@ -23,7 +23,7 @@ func (s *Server) Inject(f Fault) (lift func()) {
 	}
 }
 
-// Refuse answers with an error of S3's.
+// Refuse answers with an S3 error.
 func Refuse(status int, code, message string) Fault {
 	return func(_ *Server, w http.ResponseWriter, r *http.Request) bool {
 		refuse(w, r, status, code, message)
@@ -43,7 +43,7 @@ func Slow(delay time.Duration) Fault {
 	}
 }
 
-// Stall sends half of each object, and then nothing, with the connection kept.
+// Stall sends half of each object, and then keeps the connection open without sending.
 func Stall() Fault {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) bool {
 		s.mu.Lock()
@@ -76,7 +76,7 @@ func (s *Server) hang(r *http.Request) {
 	}
 }
 
-// Times lets a fault hit so many requests and no more.
+// Times limits a fault to n requests.
 func Times(n int32, f Fault) Fault {
 	var left atomic.Int32
 	left.Store(n)
@@ -85,7 +85,7 @@ func Times(n int32, f Fault) Fault {
 	}
 }
 
-// On lets a fault hit only the requests of a method.
+// On limits a fault to the requests of one method.
 func On(method string, f Fault) Fault {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) bool {
 		return r.Method == method && f(s, w, r)

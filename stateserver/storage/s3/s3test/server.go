@@ -1,5 +1,4 @@
-// Package s3test is an S3 server in the process of a test, which can be slow, silent and
-// unwilling.
+// Package s3test is an in-process S3 server for tests, which can be made to delay, stall or refuse requests.
 package s3test
 
 import (
@@ -30,7 +29,7 @@ type Server struct {
 	closing  chan struct{}
 }
 
-// Request is one that the server got.
+// Request is a request that the server received.
 type Request struct {
 	Method, Host, Path, Query string
 	Header                    http.Header
@@ -61,7 +60,7 @@ func New(t testing.TB) *Server {
 	return s
 }
 
-// Requests are those that came so far.
+// Requests returns the requests received so far.
 func (s *Server) Requests() []Request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +117,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// keyOf is bucket/key, with the bucket in the path or before the host.
+// keyOf returns bucket/key, whether the bucket is in the path or in the host name.
 func (s *Server) keyOf(r *http.Request) string {
 	path := strings.TrimPrefix(r.URL.Path, "/")
 	if bucket, _, ok := strings.Cut(r.Host, "."); ok && bucket != "127" {
@@ -154,7 +153,7 @@ func (s *Server) put(key string, body []byte) {
 	s.objects[key] = object{body, time.Now()}
 }
 
-// get serves an object, or a range of it, or tells of it.
+// get serves an object, a range of it, or its metadata.
 func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	s.mu.Lock()
 	o, ok := s.objects[key]
@@ -173,8 +172,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	}
 }
 
-// begin sends the head of an answer with an object, or with the range of it that is
-// asked for. The body is for the caller to send.
+// begin sends the response header for an object or its requested range. The caller sends the body.
 func (o object) begin(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	body, status := o.bytes, http.StatusOK
 	if from, to, ok := strings.Cut(strings.TrimPrefix(r.Header.Get("Range"), "bytes="), "-"); ok {
