@@ -12,7 +12,7 @@ checkpoints, and gives its work to another process when it dies.
 
 from pkgutil import extend_path
 
-__path__ = extend_path(__path__, __name__)  # a package holdfast.v1 of generated code may lie elsewhere
+__path__ = extend_path(__path__, __name__)  # generated code may provide holdfast.v1 from another directory
 
 from .environment import StreamExecutionEnvironment
 from .aggregates import Average, Count, Max, Min, Sum, ToList

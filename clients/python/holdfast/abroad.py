@@ -1,4 +1,4 @@
-"""How values and keys are written that go to programs in other languages (docs/protocol.md, 14.9): as those of states."""
+"""The encoding of values and keys for programs in other languages (docs/protocol.md, 14.9). It is the encoding of state."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ strict = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=F
 
 
 class Abroad(Typed):
-    """Values that another program reads or has written. JSON is plain, so a tuple comes back as a list."""
+    """Encodes values that another program reads or has written. It uses plain JSON, so a tuple comes back as a list."""
 
     def __init__(self, origin: str, type_: Any) -> None:
         super().__init__(origin, type_)
@@ -29,16 +29,16 @@ class Abroad(Typed):
     def _json(self, value: Any) -> bytes:
         try:
             text = _encode(value)
-            if b"null" in text:  # msgspec writes it for NaN, too
+            if b"null" in text:  # msgspec also writes null for NaN
                 text = strict(msgspec.to_builtins(value, str_keys=True, enc_hook=_plain)).encode()
             return text
         except USER_CODE as error:
             what = f"the output of operator {self._origin!r} goes to another program"
-            raise TypeError(f"{what}, and this {type(value).__name__} has no form in JSON: {error}") from error
+            raise TypeError(f"{what}, and this {type(value).__name__} cannot be encoded as JSON: {error}") from error
 
 
 def _plain(value: Any) -> Any:
-    """What msgspec has no JSON for."""
+    """Converts a value that msgspec cannot encode as JSON."""
     if hasattr(value, "model_dump_json"):
         return msgspec.Raw(value.model_dump_json(by_alias=True).encode())
     if hasattr(value, "tolist"):  # an array or a number of numpy
@@ -51,7 +51,7 @@ _encode = msgspec.json.Encoder(enc_hook=_plain).encode
 
 
 def settled(selector: Callable[[Any], Any], type_: Any) -> Callable[[Any], Any]:
-    """A key selector that gives keys of one type. Equal keys are written alike."""
+    """Wraps a key selector so that all its keys have one type, and equal keys have equal bytes."""
     if type_ not in SCALARS:
         raise JobProgramError(f"keys that another program reads must be str, bytes, int, float or bool, not {type_!r}")
     if selector is type_ and type_ is not float:

@@ -1,4 +1,4 @@
-"""What a window holds of its aggregates, in memory and in its state."""
+"""The accumulators of a window's aggregates, in memory and in state."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ FOLDS: dict[str, Callable[[list[Any]], Any]] = {"sum": partial(reduce, operator.
 
 
 class Accumulator:
-    """One aggregate. Nobody can change what is held of it: numbers and texts are there as they are, and all else as the bytes
-    that a state would have. None stands for no value yet."""
+    """The accumulator of one aggregate. It is held in an immutable form: numbers and strings as they are, and everything else as
+    the bytes that state would store. None means that there is no value yet."""
 
     add: Callable[[Any, Any], Any]
     merge: Callable[[Any, Any], Any]
@@ -45,7 +45,9 @@ class Accumulator:
         self.result = lambda held: aggregate.get_result(give(held))
 
     def column(self, values: list[Any]) -> list[Any] | None:
-        """Returns what the aggregate takes from each value. Raises TypeError unless those are all plain numbers or None."""
+        """Returns the part of each value that the aggregate uses. Raises TypeError unless all those parts are plain numbers or
+        None.
+        """
         if self.kind == "count":
             return None
         numbers = list(map(self._aggregate._of, values))
@@ -70,12 +72,12 @@ class Accumulator:
         """Returns the result of a window that has had no value since a new version of the program added the aggregate."""
         try:
             return self._aggregate.get_result(self._aggregate.create_accumulator())
-        except Exception:  # such as an average of the program's own
+        except Exception:  # for example a custom average
             return None
 
 
 def _codec(kind: str, aggregate: Any, type_: Any) -> Codec:
-    """Returns what turns an accumulator into what is held, and that into bytes."""
+    """Returns the codec that converts an accumulator into its held form, and that form into bytes."""
     if kind in ("count", "values"):
         return INT64
     if kind == "average":
@@ -105,8 +107,9 @@ def _of_mean(stored: dict[str, Any]) -> tuple[float, int]:
 
 
 class Accumulators:
-    """The aggregates of a window: one without a name, or any number with names. Of named ones a list is held, in the order of the
-    program, and stored as a JSON object by name and kind, so that a new version may reorder, add and remove them."""
+    """The aggregates of a window: either a single unnamed aggregate, or any number of named ones. Named accumulators are held as
+    a list in the program's order. They are stored as a JSON object by name and kind, so that a new version may reorder, add and
+    remove them."""
 
     def __init__(self, aggregates: Sequence[Any], type_: Any, names: Sequence[str]) -> None:
         self._parts, self._names = [Accumulator(aggregate, type_) for aggregate in aggregates], names
@@ -129,14 +132,14 @@ class Accumulators:
         return [job.AggregateDefinition(name=name, kind=part.kind) for name, part in zip(self._names or [""], self._parts)]
 
     def adder(self, values: list[Any]) -> Callable[[list[int], Any], Any]:
-        """Returns a function that adds some of the values, by their indexes, to what is held."""
+        """Returns a function that adds the values at the given indexes to the held accumulators."""
         adds = [partial(part.add_rows, part.column(values)) for part in self._parts]
         if not self._names:
             return adds[0]
         return lambda rows, held: [add(rows, one) for add, one in zip(adds, held or [None] * len(adds))]
 
     def whole(self, parts: list[Any]) -> Any:
-        """Returns the result of a window from what is held of its parts."""
+        """Returns the result of a window from the held accumulators of its parts."""
         return self.result(parts[0] if len(parts) == 1 else reduce(self.merge, parts))
 
     def shown(self, held: Any) -> Any:
@@ -146,7 +149,9 @@ class Accumulators:
         return {name: part.codec.give(one) for name, part, one in zip(self._names, self._parts, held) if one is not None}
 
     def of_former(self, held: Any) -> Any:
-        """Converts what earlier releases held. They stored aggregates by position, so the order of this program counts."""
+        """Converts accumulators that earlier releases stored. Those stored aggregates by position, so this program's order
+        applies.
+        """
         if not self._names:
             return held
         return [held] if len(self._parts) == 1 else [*held, *[None] * len(self._parts)][: len(self._parts)]

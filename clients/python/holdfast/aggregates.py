@@ -1,4 +1,4 @@
-"""What windows make of their values."""
+"""The aggregates that windows compute from their values."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .functions import AggregateFunction, ReduceFunction
 from .windowstate import BothSides, Values
 
 Selector = Callable[[Any], Any] | None
-"""Takes from a value what counts; None: the value itself counts."""
+"""Selects the part of a value to aggregate. If it is None, the whole value is used."""
 
 
 class Count(AggregateFunction):
@@ -30,7 +30,7 @@ class Count(AggregateFunction):
 
 
 class _Selected(AggregateFunction):
-    """An aggregate of a part of each value. As in SQL it skips None, and its result is None if there was nothing else."""
+    """An aggregate of a part of each value. As in SQL it skips None, and its result is None if all values were None."""
 
     def __init__(self, selector: Selector = None) -> None:
         if selector is not None and not callable(selector):
@@ -55,7 +55,7 @@ class Sum(_Selected):
 
 
 class Min(_Selected):
-    """The least of the values, or of what a function takes from them. It skips None."""
+    """The smallest of the values, or of what a function takes from them. It skips None."""
 
     def merge(self, a: Any, b: Any) -> Any:
         return b if a is None or b is not None and b < a else a
@@ -110,12 +110,12 @@ class ToList(Count):
         self.type = type
 
     def open(self, declare: Callable[..., Any]) -> Any:
-        """What keeps the values."""
+        """Returns the state that stores the values."""
         return Values(declare, self.type)
 
 
 class ToBothLists(ToList):
-    """The same for pairs of a stream, 0 or 1, and a value: the lists of both streams."""
+    """Like ToList for pairs of a stream index (0 or 1) and a value. It collects one list for each stream."""
 
     def open(self, declare: Callable[..., Any]) -> Any:
         return BothSides(declare, self.type)

@@ -82,7 +82,9 @@ class _Request:
 
 
 class _Cache:
-    """The subtasks of a process share results. They share no requests, because a subtask's event loop pauses between batches."""
+    """A cache of results that the subtasks of a process share. They do not share pending requests, because a subtask's event loop
+    pauses between batches.
+    """
 
     def __init__(self, size: int, seconds: float) -> None:
         self._size, self._seconds, self._lock = size, seconds, threading.Lock()

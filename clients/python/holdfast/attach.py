@@ -30,7 +30,7 @@ from .release import release
 from .task import Task
 
 ATTACH = "/holdfast.v1.JobService/Attach"
-EVERY = 2.0  # s between two questions which generations of the job want the functions
+EVERY = 2.0  # seconds between two requests for the generations that need the functions
 
 log = logging.getLogger("holdfast")
 
@@ -66,19 +66,19 @@ class AttachedOperator:
         self._kind, self._function = kind, function
 
     def request(self) -> job.AttachedOperator:
-        """What the cluster compares with the job."""
+        """Returns the description of the operator, which the cluster compares with the job."""
         if not self._kind:
             raise JobProgramError(f"operator {self.uid!r} needs a function: use map, flat_map, process or process_batch")
         operator, function = Operator(self.uid, True), instance(self._function)
         operator.open(function, lets_records_wait=False)  # the job has declared the states
         getattr(function, "close", lambda: None)()
         if operator.operator_states:
-            raise JobProgramError(f"operator {self.uid!r} runs in another program than its job, and can have keyed state only")
+            raise JobProgramError(f"operator {self.uid!r} is attached to another program's job, so it can have only keyed state")
         types = job.Elsewhere(input_type=self._there.name, output_type=self._back.name)
         return job.AttachedOperator(uid=self.uid, types=types, states=operator.states)
 
     def node(self, assign: pb.Assign, spec: job.Operator) -> Node:
-        """The operator between its edges in an attempt."""
+        """Returns the operator, connected to its edges, for an attempt."""
         inputs = [
             Input(
                 Node(edge.from_uid, ""), edge.partitioning, crossing=self._there,
@@ -99,7 +99,7 @@ class AttachedOperator:
 
 
 class _Alone:
-    """The graph of an operator without others."""
+    """A graph that consists of a single operator."""
 
     def add(self, node: Node) -> Node:
         return node
@@ -123,19 +123,19 @@ class Attached:
         returns. str, bytes, int, float, bool and protobuf messages travel as they are, and everything else as JSON; a dataclass
         is restored as that class."""
         if uid in self._operators:
-            raise JobProgramError(f"operator {uid!r} has a function already")
+            raise JobProgramError(f"operator {uid!r} already has a function")
         return self._operators.setdefault(uid, AttachedOperator(uid, takes, gives))
 
     def execute(self) -> None:
         """Waits until the job has the operators, runs their functions, and returns when the job has FINISHED. New versions of
         the job's program do not affect this program.
 
-        Signals, `stop` of the environment and the errors are as for `StreamExecutionEnvironment.execute`. A StatusError also
-        tells that the job declares an operator with other types."""
+        Signals, `stop` of the environment and the errors are as for `StreamExecutionEnvironment.execute`. A StatusError is also
+        raised if the job declares an operator with other types."""
         log_to_stderr()
         name = os.environ.get("HOLDFAST_JOB_NAME") or self._name
         if not self._operators:
-            raise JobProgramError("the program has no function for any operator of the job: use operator")
+            raise JobProgramError("the program has no function for any operator of the job: add one with operator()")
         request = job.AttachRequest(job=name, operators=[operator.request() for operator in self._operators.values()])
         env = self._env
         program = Program({}, lambda *_: None, env.copy_bytes, env.flush_delay, log, env.forwards_logs)
@@ -147,7 +147,7 @@ class Attached:
             env._stopped.clear()
 
     def _program(self, served: job.AttachedJob) -> Program:
-        """What the attempts of a generation have."""
+        """Returns the Program that all attempts of a generation share."""
         env, specs = self._env, {operator.uid: operator for operator in served.operators}
 
         def build(task: Task, assign: pb.Assign) -> None:
@@ -161,18 +161,20 @@ class Attached:
 
 
 class _Serving(Execution):
-    """Runs functions for each generation of a job that wants them: a new one takes over once it has streams of all programs."""
+    """Runs the functions for each generation of a job that needs them. A new generation takes over once all programs have
+    connected.
+    """
 
     program_of: Callable[[job.AttachedJob], Program]
 
     def attach(self, request: job.AttachRequest) -> None:
-        self._ended: queue.Queue[ExecutionError | None] = queue.Queue()  # what came of a generation
+        self._ended: queue.Queue[ExecutionError | None] = queue.Queue()  # the outcomes of generations
         self._known: set[str] = set()
         self._running, self._said = 0, ""
         self.attended(lambda: self._serve(request))
 
     def _serve(self, request: job.AttachRequest) -> None:
-        over, result = False, None  # a generation has ended by itself, and how
+        over, result = False, None  # whether a generation has ended by itself, and its result
         while not self._stops():
             for served in self._wanted(request):
                 if served.job_id not in self._known:
@@ -212,7 +214,7 @@ class _Serving(Execution):
         threading.Thread(target=run, name="holdfast-attached", daemon=True).start()
 
     def _wanted(self, request: job.AttachRequest) -> list[job.AttachedJob]:
-        """Asks one node after the other until one answers."""
+        """Asks each node in turn which generations need the functions, until one answers."""
         known, tries = self._nodes.known, 0
         while not self._stops():
             address = known[tries % len(known)]
@@ -232,7 +234,7 @@ class _Serving(Execution):
                 if details.code not in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED):
                     if not self._running:
                         raise details.error(refused=True) from None
-                    self._say(details.message)  # the job that works goes on
+                    self._say(details.message)  # a running job continues
                     return []
             if tries > len(known):
                 self._report_silence(address, details.message)
@@ -240,7 +242,7 @@ class _Serving(Execution):
         return []
 
     def _say(self, text: str) -> None:
-        """Logs something once, until there is something else to say."""
+        """Logs a message unless it repeats the previous one."""
         if text != self._said:
             log.warning("%s", text)
         self._said = text

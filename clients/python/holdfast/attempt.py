@@ -1,4 +1,4 @@
-"""One life of a subtask, from its Assign to its end. It belongs to the processing thread of its slot."""
+"""One execution of a subtask, from its Assign to its end. It belongs to the processing thread of its slot."""
 
 from __future__ import annotations
 
@@ -35,16 +35,16 @@ from .timers import END_OF_TIME
 from .window import Window
 from .workingcopy import Entry, Missing, PartRequest, Request, Table, WorkingCopy
 
-DIRTY_BYTES = 16 << 20  # of changes that have not begun to leave: no record is processed before some have
+DIRTY_BYTES = 16 << 20  # of unsent changes, at which processing pauses until some are sent
 DRAIN_SECONDS = 3.0
-REPORTS_FOR = 60.0  # s that an attempt says which record it takes, at least: those before it came less far
+REPORTS_FOR = 60.0  # minimum seconds for which an attempt reports each record
 BETWEEN_RECORDS = (
     "barrier", "checkpoint_complete", "checkpoint_aborted", "add_splits", "stop", "slow", "full", "batch", "timers",
 )
 
 
 class Over(BaseException):
-    """The attempt was taken away: no Exception, so that user code does not catch it."""
+    """The attempt was taken away. This is not an Exception, so that user code does not catch it."""
 
 
 class Stopped(Over):
@@ -52,7 +52,7 @@ class Stopped(Over):
 
 
 class State(enum.Enum):
-    """Where an attempt is in its life."""
+    """The phase of an attempt's life."""
 
     RUNNING = "running"
     FINISHED = "finished"  # Finished was sent, and waits to be acknowledged
@@ -62,7 +62,7 @@ class State(enum.Enum):
 
 @dataclasses.dataclass(frozen=True)
 class Program:
-    """What every attempt has from the program."""
+    """The parts of the program that every attempt uses."""
 
     sources: dict[str, Any]  # by the uids of their operators
     build: Callable[[Task, pb.Assign], None]  # connects the operators of a chain
@@ -73,7 +73,7 @@ class Program:
 
 
 class Home(Protocol):
-    """The slot, as far as its attempt needs it."""
+    """The part of the slot that an attempt uses."""
 
     program: Program
     inbox: Inbox
@@ -83,7 +83,7 @@ class Home(Protocol):
     stopping: bool
 
     def handle(self, stream: Stream | None, kind: str, body: Any) -> None:
-        """Takes what does not concern the attempt."""
+        """Handles a message that does not concern the attempt."""
 
     def announce(self, stream: Stream, record: pb.RecordPlace | None) -> int:
         """Sends a heartbeat that says which record the attempt takes next, and returns its number."""
@@ -92,14 +92,14 @@ class Home(Protocol):
         """Sends the samples and log lines at once, because the process may end with the attempt."""
 
     def finished(self, attempt: int) -> None:
-        """The attempt has said Finished, and that was acknowledged."""
+        """Called when the host has acknowledged the attempt's Finished."""
 
     def failed(self, attempt: int, message: pb.Failed) -> None:
-        """The attempt has said Failed."""
+        """Called when the attempt has sent Failed."""
 
 
 class Attempt:
-    """It outlives broken streams: its link is that of its newest Assign or Resume."""
+    """Runs a subtask. An attempt outlives broken streams, and uses the stream of its newest Assign or Resume."""
 
     def __init__(self, slot: Home, stream: Stream, assign: pb.Assign, restored: list[pb.RestoredOperatorState]) -> None:
         self.slot, self.assign, self.log = slot, assign, slot.program.log
@@ -113,7 +113,7 @@ class Attempt:
         self.copy.value_bytes = slot.limits.value_bytes
         self.state, self._taken_by = State.RUNNING, ""
         self._dirty_since: float | None = None
-        self._held_back: deque[tuple[int, Output, Any]] = deque()  # seq, and what the output has
+        self._held_back: deque[tuple[int, Output, Any]] = deque()  # seq, output and buffered content
         self._records: list[Any] = []  # the batch in hand
         self._processed, self._times = 0, TaskTimes()
         self._reports, self._began = assign.report_records, time.monotonic()
@@ -133,7 +133,7 @@ class Attempt:
             slot.program.sources[assign.operator_uid], assign, self.inbox
         )
         self.checkpoints = Checkpoints(assign, self.link, self.window, self.task, self.poller, self.log)
-        self.time: EventTime | None = None  # where time goes through the job, or there are timers
+        self.time: EventTime | None = None  # set if the job has event time or timers
 
     # Its life
 
@@ -177,7 +177,7 @@ class Attempt:
             self.checkpoints.tell_time, self.checkpoints.time_ended = self.time.tell, self.time.may_drain
 
     def progress(self) -> pb.SourceProgress:
-        """How far the source is read. The thread of the heartbeats asks."""
+        """Returns how far the source has been read. The heartbeat thread calls it."""
         totals = self.task.totals.proto()
         return pb.SourceProgress(
             attempt=self.id, records=self._processed, lag=self.poller.lag(), failed_records=self.task.failed_records(),
@@ -185,7 +185,7 @@ class Attempt:
         )
 
     def _close(self) -> None:
-        """Ends the source and the user code. Nothing that is still read is looked at."""
+        """Closes the source and the user code. Records that the source still reads are ignored."""
         self.poller.stop()
         closes = [self.task.close, *(output.close for output in self.task.outputs)]
         self.task.outputs = []
@@ -196,14 +196,16 @@ class Attempt:
                 self.log.exception("close failed")
 
     def _fail(self, error: BaseException) -> None:
-        """Reports it to the host. That must arrive under a current token, so a broken stream is waited for (8.1)."""
+        """Reports a failure to the host. The report must carry a current token, so this waits for a broken stream to resume
+        (8.1).
+        """
         record = None if self.task.failing is None or not self._records else self.task.shown(self.task.failing)
         report = failure(error, record, self.task.together)
         if record is None and isinstance(error, TooLargeError) and not self.slot.looks_at_sizes:
             self.slot.looks_at_sizes = True
             report.error.message += "; the next attempt looks for the record"
             if self.task.tolerance is not None:
-                report.error.reason = errors.ERROR_REASON_USER_CODE  # the other one may suspend the job
+                report.error.reason = errors.ERROR_REASON_USER_CODE  # the original reason could suspend the job
         trace = report.error.metadata.get("stack", "").rstrip()
         self.log.error("%s failed: %s%s", self.name, report.error.message, trace and f"\n{trace}")
         if record is not None and not isinstance(error, Failure):
@@ -219,7 +221,7 @@ class Attempt:
         self.slot.failed(self.id, report)
 
     def _drain(self) -> None:
-        """Gives what was done a moment to become durable and visible (8.3)."""
+        """Waits a moment for the attempt's changes and output to become durable and visible (8.3)."""
         self.log.info("%s stops", self.name)
         until = time.monotonic() + DRAIN_SECONDS
         try:
@@ -233,7 +235,7 @@ class Attempt:
             pass
 
     def _loop(self) -> None:
-        """Waits for what comes next: a message, a batch, or the time to flush. Returns at the end of the input and of time."""
+        """Waits for the next message, batch or flush, and handles it. Returns when the input and event time have ended."""
         last = False
         while not last or self.time is not None and not self.time.ended():
             self.inbox.wake.clear()
@@ -256,7 +258,7 @@ class Attempt:
         self._finish()
 
     def _finish(self) -> None:
-        """Flushes everything, waits for the last checkpoint and for the output, and says Finished (8.2)."""
+        """Flushes everything, waits for the last checkpoint and for the output, and sends Finished (8.2)."""
         checkpoints, window = self.checkpoints, self.window
         checkpoints.end_input()
         self._times.turn(IDLE)
@@ -300,7 +302,7 @@ class Attempt:
         if reported:
             self.slot.announce(self.link.stream, None)
         if self.events:
-            self.attend()  # an attempt that has ended puts out nothing more
+            self.attend()  # an attempt that has ended must emit nothing more
         self.poller.processing, self._records = False, []
         if self.time is not None:
             self.time.revise()
@@ -314,7 +316,7 @@ class Attempt:
             raise batch.error
 
     def _take(self, records: list[Any], first: int, run_ends: list[int]) -> None:
-        """Processes records that are taken together, from one of their batch on."""
+        """Processes a run of records, starting at an index of their batch."""
         self._records = records
         if self.copy.co_partitioned:
             self.task.partitions = [record.partition() for record in records]
@@ -338,14 +340,14 @@ class Attempt:
             done = end
 
     def _reporting(self) -> bool:
-        """Whether the host wants to know the next record: until a checkpoint of the attempt has completed and it has lived for a
-        while."""
+        """Reports whether each record must be announced to the host. That lasts until the attempt has completed a checkpoint and
+        has run for a while."""
         self._reports = self._reports and not (self._covered and time.monotonic() - self._began >= REPORTS_FOR)
         return self._reports
 
     def _announce(self, records: list[Any], index: int) -> None:
-        """Says which record comes next, and waits until the host has heard it: the process may not survive the record (8.5). Of
-        one that comes from no single record of a source there is nothing to say."""
+        """Reports the next record, and waits until the host has received the report, because the process may not survive that
+        record (8.5). Reports nothing for a record that does not come from a single source record."""
         found = self.task.next_place(records, index)
         if found is None:
             self.slot.announce(self.link.stream, None)
@@ -358,13 +360,14 @@ class Attempt:
             self.wait()
 
     def _between(self) -> None:
-        """What may come between two records."""
+        """Does the work that is due between two records."""
         self._pause()
         self._attend_time()
         self.task.metrics.read_gauges()
 
     def _attend_time(self) -> None:
-        """Fires what is due between two records. At a barrier with DRAIN that is everything, and no record follows."""
+        """Fires the timers that are due between two records. At a barrier with DRAIN all timers are due, and no record follows.
+        """
         if self.time is not None:
             self.time.attend()
             while self.checkpoints.drains() and not self.assign.inputs:
@@ -374,7 +377,7 @@ class Attempt:
                 self._pause()
 
     def _pause(self, many: bool = False) -> None:
-        """Where a cut may be made: between two records, or two timers; or before `many` timers."""
+        """Allows a cut between two records, between two timers, or before `many` timers."""
         if many:
             self.end_batch()
             if not self.poller.processing:
@@ -389,7 +392,9 @@ class Attempt:
             self._settle()
 
     def _settle(self) -> None:
-        """Makes a cut that waits until everything before it is durable and out (6.11). No record is processed meanwhile."""
+        """Makes a cut that waits until all earlier changes are durable and all earlier output is written (6.11). No record is
+        processed meanwhile.
+        """
         while self.checkpoints.waiting() is not None:
             self.end_batch()
             barrier = self.checkpoints.waiting()
@@ -400,19 +405,19 @@ class Attempt:
                 self.wait()
 
     def _throttled(self) -> bool:
-        """No further record may be processed now."""
+        """Reports whether the next record has to wait."""
         return bool(self.checkpoints.halted) or self._full() or self.copy.dirty_bytes() >= DIRTY_BYTES
 
     def _paused(self) -> bool:
-        """The source waits for others of its alignment group."""
+        """Reports whether the source waits for others in its alignment group."""
         return self.time is not None and self.time.paused()
 
     def _full(self) -> bool:
-        """What was emitted is not taken."""
+        """Reports whether the output has no room for more records."""
         return self.task.published.full() or any(output.full() for output in self.task.outputs)
 
     def _waits_for(self) -> str:
-        """What a wait between two records is: for room behind the output, for state, which is work, or for records."""
+        """Classifies a wait between two records: for room for the output, for state (which counts as work), or for records."""
         if self.checkpoints.halted:
             return IDLE
         if self._full() or self._paused():
@@ -442,7 +447,7 @@ class Attempt:
     # Messages
 
     def attend(self) -> None:
-        """Handles every message there is, between two records, and sends what may be sent."""
+        """Handles all waiting messages between two records, and sends whatever is due."""
         while self.events:
             self.handle(*self.events.popleft())
         if self.state is not State.FAILED:
@@ -451,7 +456,7 @@ class Attempt:
                 output.check()
 
     def wait(self, timeout: float | None = None) -> None:
-        """Handles what comes next, between two records."""
+        """Waits for the next message between two records, and handles it."""
         self.inbox.wake.clear()
         if not self.events:
             self.inbox.wake.wait(timeout)
@@ -484,7 +489,7 @@ class Attempt:
             self.task.look_at_sizes(0)
 
     def is_current(self, token: int) -> bool:
-        """Whether a message is about what the slot holds now (3.8)."""
+        """Reports whether a message belongs to the attempt that the slot currently holds (3.8)."""
         return token == self.link.token
 
     def _handle_current(self, kind: str, body: Any) -> None:
@@ -542,7 +547,9 @@ class Attempt:
             self.time.resume()
 
     def pump(self) -> None:
-        """Sends what may be sent: first what leaves, then CheckpointReady, then newer changes if it is time (5.8, 6.2)."""
+        """Sends whatever is due: first the changes of a flush in progress, then CheckpointReady, then newer changes if they are
+        old enough (5.8, 6.2).
+        """
         if not self.window.flush() or not self.checkpoints.ready():
             return
         now = time.monotonic()
@@ -556,11 +563,13 @@ class Attempt:
             self.window.flush()
 
     def _flush_delay(self) -> float:
-        """How old a change may get. With checkpoints nobody waits for it, and a short interval needs no flush of its own."""
+        """Returns how long a change may wait for its flush. With checkpoints no output waits for a flush, and a short interval
+        needs no extra flush.
+        """
         return self.slot.program.flush_delay * (5 if self.checkpoints.enabled else 1)
 
     def _due(self) -> float | None:
-        """The seconds until there is something to do without a message."""
+        """Returns the seconds until work is due even if no message arrives."""
         dues = self._flush_due(), None if self.time is None or self._throttled() else self.time.wait()
         return min((due for due in dues if due is not None), default=None)
 
@@ -570,7 +579,7 @@ class Attempt:
     # Keys that are missing
 
     def _fetch(self, requests: Iterable[Request], wait: Callable[[], None]) -> None:
-        """Asks for what is missing and waits for the answers."""
+        """Requests the missing keys and waits for the answers."""
         for request in requests:
             self._request = request
             self._ask(request)
@@ -583,7 +592,7 @@ class Attempt:
             (entry.value,) = table.kind.load(b"\1", [len(value)], value)
 
     def _part(self, table: Table, entry: Entry, wait: Callable[[], None], part: bytes) -> bytes | None:
-        """A page of a value that nothing has changed here."""
+        """Fetches a page of a value that has no local changes."""
         self._fetch([request := PartRequest(table, entry, part, True)], wait)
         return request.value
 
@@ -602,7 +611,7 @@ class Attempt:
         return request.due
 
     def _read_part(self, table: Table, entry: Entry, part: bytes, pages: bool) -> bytes | None:
-        """Reads a part of a large list or map, once its node has every change that was taken."""
+        """Reads a part of a large list or map, once the node has acknowledged all changes that were flushed."""
         request = PartRequest(table, entry, part, pages)
         def read(wait: Callable[[], None]) -> None:
             while table.acknowledged < min(entry.generation, table.generation - 1):
@@ -613,22 +622,24 @@ class Attempt:
         return request.value
 
     def _sleep(self, seconds: float) -> None:
-        """Waits before a unit is tried again. A program that is stopped meanwhile leaves at once: no cut can be made here."""
+        """Waits before a unit is retried. If the program is stopped meanwhile, it exits immediately, because no cut can be made
+        here.
+        """
         until = time.monotonic() + seconds
 
         def sleep(wait: Callable[..., None]) -> None:
             while (left := until - time.monotonic()) > 0:
                 if self.slot.stopping:
-                    self._end("the program was stopped while it waited to try a record again")
+                    self._end("the program was stopped while it waited to retry a record")
                 wait(left)
 
         with self._times.waiting(BACKPRESSURED):
             self._in_record(sleep)
 
     def _in_record(self, ask: Callable[[Callable[..., None]], None]) -> None:
-        """Waits in the middle of a record: what has to do with the cut between two is put off."""
+        """Waits in the middle of a record, and defers the messages that concern a cut between records."""
         if self.state is State.TAKEN:
-            raise Over(self._taken_by)  # user code has caught the first one
+            raise Over(self._taken_by)  # user code has caught the first Over
         put_off: list[Any] = []
 
         def wait(timeout: float | None = None) -> None:
@@ -648,6 +659,6 @@ class Attempt:
             self.events.extendleft(reversed(put_off))
 
     def _ask(self, request: Request) -> None:
-        """Under a number of its own, so that an answer to an older question cannot be taken for one to this."""
+        """Sends a Get under a new number, so that an answer to an older Get cannot be mistaken for its answer."""
         self._request_id += 1
         self.link.send(pb.OperatorMessage(get=pb.Get(request_id=self._request_id, sections=request.sections)))

@@ -1,7 +1,7 @@
 """Puts the records of several partitions roughly into the order of their timestamps, while a source is behind.
 
-librdkafka delivers a megabyte of one partition after the other. In that order a join keeps tens of thousands of records in state
-only because their partners are in the next partition."""
+librdkafka delivers a megabyte from each partition in turn. In that order a join keeps tens of thousands of records in state only
+because their partners are in the next partition."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ LONGEST_WAIT = 4 * MOST_RECORDS  # records that may overtake a piece, whatever i
 
 
 class Piece(NamedTuple):
-    """Records that follow each other in a partition."""
+    """Consecutive records of one partition."""
 
     timestamp: int  # of the first one
-    since: int  # how many records had left when they came
-    size: int  # bytes, judged by the first one
+    since: int  # how many records had been handed on when these arrived
+    size: int  # bytes, estimated from the first record
     records: list[Any]
 
 
 class Backlog:
-    """The records that were read and not handed on. Those of a partition keep their order."""
+    """The records that were read but not handed on yet. The records of each partition keep their order."""
 
     def __init__(self) -> None:
         self._pieces: dict[Split, deque[Piece]] = {}
@@ -39,7 +39,7 @@ class Backlog:
         return self._records >= MOST_RECORDS or self._bytes >= MOST_BYTES
 
     def add(self, records: list[Any], run_ends: list[int]) -> None:
-        """Takes records in the order in which they were read, and the index behind each run from one split."""
+        """Adds records in the order in which they were read, with the end index of each run from one split."""
         for start, end in zip([0, *run_ends], run_ends):
             pieces = self._pieces.setdefault((records[start].topic(), records[start].partition()), deque())
             for i in range(start, end, PIECE):
@@ -75,6 +75,6 @@ class Backlog:
         return records, ends
 
     def _rank(self, split: Split) -> tuple[bool, int, Split]:
-        """The partition with the lowest rank is next."""
+        """Returns the rank of a partition. The partition with the lowest rank goes next."""
         piece = self._pieces[split][0]
         return self._left - piece.since < LONGEST_WAIT, piece.timestamp, split

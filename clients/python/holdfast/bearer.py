@@ -1,4 +1,4 @@
-"""The token by which nodes know a program (docs/security.md)."""
+"""The token with which a program authenticates to the nodes (docs/security.md)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import grpc
 
 from .errors import JobProgramError
 
-MAX_TOKEN = 32 << 10  # half of what a node takes of headers
+MAX_TOKEN = 32 << 10  # half of a node's limit for headers
 
 
 class _Call(NamedTuple):
@@ -31,8 +31,8 @@ class Bearer(
     grpc.StreamUnaryClientInterceptor,
     grpc.StreamStreamClientInterceptor,
 ):
-    """Adds the token to each call. gRPC's own call credentials need TLS, also on loopback. A file is read for each call, since
-    it is rotated; while it cannot be, the token from before is sent."""
+    """Adds the token to each call, because gRPC's own call credentials need TLS even on loopback. A token file is read for each
+    call, since it may be rotated. While the file cannot be read, the previous token is sent."""
 
     def __init__(self, value: str, file: str) -> None:
         self._value, self._file = value, file
@@ -58,7 +58,7 @@ class Bearer(
         return text
 
     def _with_token(self, proceed: Callable[..., Any], call: Any, request: Any) -> Any:
-        with contextlib.suppress(JobProgramError):  # the file is in the middle of a change
+        with contextlib.suppress(JobProgramError):  # the file is being replaced
             self._last = self._read()
         metadata = [*(call.metadata or ()), ("authorization", f"Bearer {self._last}")]
         return proceed(_Call(call.method, call.timeout, metadata, call.credentials), request)

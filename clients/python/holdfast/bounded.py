@@ -13,8 +13,8 @@ from ._proto import job_pb2 as job
 from .errors import StatusError, reason_name
 from .session import LOG_EVERY
 
-STUCK_AFTER = 5.0  # s that the problem of a sink must last: it may have been mended just before the program started
-KAFKA_PATIENCE = 10.0  # s that output for Kafka may make no progress before it is left to the nodes
+STUCK_AFTER = 5.0  # seconds that a sink's problem must last, since it may have just been fixed
+KAFKA_PATIENCE = 10.0  # seconds without progress after which Kafka output is left to the nodes
 KAFKA = "", "kafka"
 
 log = logging.getLogger("holdfast")

@@ -1,4 +1,4 @@
-"""What windows and joins have in common: they are functions of the client, with state and timers like those of a program."""
+"""The common base of windows and joins. They are functions of the client, with state and timers like a program's functions."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ UPGRADE = "Results are withdrawn once all nodes have release 0.3.0"
 
 
 class Builtin(Function):
-    """A window or a join. Its methods put results out themselves, each as a unit that fails alone. The bookkeeping around the
-    units is never undone by their failure."""
+    """A window or a join. Its methods emit results themselves, each as a unit that can fail separately. A failure never undoes
+    the bookkeeping around the units."""
 
     time_domains: tuple[TimeDomain, ...] = (TimeDomain.EVENT_TIME,)
     waits_for_tables = False  # none of its timers fires while tables are read
@@ -28,14 +28,14 @@ class Builtin(Function):
     late_tag: OutputTag | None = None
 
     def definition(self) -> job.OperatorDefinition | None:
-        """Returns what its state means, which a new version of the program must agree with."""
+        """Returns the definition that gives the operator's state its meaning. A new version of the program must match it."""
         raise NotImplementedError
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
-        """Takes a timer of the current key. The domain is a TimeDomain or DATA_TIME."""
+        """Handles a timer of the current key. The domain is a TimeDomain or DATA_TIME."""
 
     def quick(self, take: Each) -> Each:
-        """Returns what handles each value; `take` handles any."""
+        """Returns the fastest function for handling each value. `take` works for any value."""
         return take
 
     def reads_values(self) -> bool:
@@ -43,11 +43,15 @@ class Builtin(Function):
         return True
 
     def combiner(self) -> Callable[..., bool] | None:
-        """Returns what takes many values at once, as `stages.Combine` describes it, or None if each has to come alone."""
+        """Returns a function that handles many values at once (see `stages.Combine`), or None if values must be handled one by
+        one.
+        """
         return None
 
     def sweeper(self) -> Callable[..., Any] | None:
-        """Returns what takes many timers at once, as `timekeeper.Sweep` describes it, or None if each has to come alone."""
+        """Returns a function that handles many timers at once (see `timekeeper.Sweep`), or None if timers must be handled one by
+        one.
+        """
         return None
 
     def open(self, runtime_context: RuntimeContext) -> None:
@@ -55,15 +59,15 @@ class Builtin(Function):
         self._operator, self._task, self._time = operator, operator.task, operator.time
 
     def connect(self, out: Each, sides: dict[str, Each], own: Each) -> None:
-        """Takes the outputs. `own` makes the copy of a result that the next function gets."""
+        """Connects the outputs. `own` copies a result for the next function."""
         task, self._tally = self._task, self._task.totals.of(self._operator.uid)
         self._out, self._sides, self._own = out, sides, own
         self._counts, self._emitted, self._run = task.totals.counts, self._tally.output(), task.units.run
-        self._fresh: Each = same if task.reuses_objects else copied  # of what a function gets more than once
+        self._fresh: Each = same if task.reuses_objects else copied  # copies a value that a function gets more than once
         task.samples.tap(self._emitted).intercept(out, lambda to: setattr(self, "_out", to))
 
     def _label(self, argument: int = 0) -> Label | None:
-        """Returns the label of the current value. It has no stamp if an operator on its way cannot take anything back."""
+        """Returns the label of the current value. It has no stamp if an operator upstream cannot withdraw its values."""
         task = self._task
         if task.label is None and not task.origins.has_labels:
             return None
@@ -71,7 +75,7 @@ class Builtin(Function):
         return label if label is None or argument in self._operator.flow.provisional else label.unstamped()
 
     def _put_out(self, results: Iterable[Any], at: int) -> None:
-        """Passes on what a function of the program has made, with a time."""
+        """Emits the results of a function of the program, with a timestamp."""
         task = self._task
         before, task.at = task.at, at
         try:
@@ -85,12 +89,12 @@ class Builtin(Function):
             task.at = before
 
     def _wake(self, at: int, reached: int) -> None:
-        """Sets a timer for a moment: of event time if that has only `reached` an earlier one, and else of data time."""
+        """Sets a timer. It follows event time if the watermark (`reached`) is still before the timer, and otherwise data time."""
         if at <= END_OF_TIME or reached < END_OF_TIME:
             self._time.set_timer(EVENT_TIME if at > reached else DATA_TIME, at if at < END_OF_TIME else END_OF_TIME, "")
 
     def _late(self, value: Any, time: int, why: str) -> None:
-        """Counts a value that comes too late, and puts it out at the side if the program reads that output."""
+        """Counts a late value, and emits it to the side output if the program reads that output."""
         side = self.late_tag and self._sides.get(self.late_tag.tag_id)
         self._counts[self._tally.late_emitted if side else self._tally.late] += 1
         if self._task.samples.admits(SAMPLE_KIND_LATE, self._tally.uid):
@@ -98,9 +102,9 @@ class Builtin(Function):
         if "late" not in self._tally.notices:
             where = f"goes to the side output {self.late_tag.tag_id!r}" if side and self.late_tag else "is left out"
             if time <= self._task.ended_through.get(self._tally.uid, time - 1):
-                why = "an earlier run has given up that time. To include it, read all input again with `holdfast run --fresh`"
+                why = "an earlier run has discarded that time. To include it, read all input again with `holdfast run --fresh`"
             if self._task.revised():
-                why = "it revises a result that cannot be taken back. Put final() after the window or join that has made it"
+                why = "it revises a result that cannot be withdrawn. Put final() after the window or join that emitted it"
             self._tally.notice("late", (
                 f"a record of {moment(time)} with the key {self._operator.current_key()!r:.60} is late at the watermark "
                 f"{moment(self._time.reached)}, and {where}, as others will be: {why}"
@@ -118,9 +122,9 @@ class Builtin(Function):
         task.samples.add(SAMPLE_KIND_LATE, self._tally.uid, self._operator.current_key(), value, time, detail)
 
     def _note_behind(self, time: int, what: str) -> None:
-        """Reports the first value that is taken although the watermark has passed it, in a job without withdrawals."""
+        """Warns about the first value that is accepted although the watermark has passed it, in a job without withdrawals."""
         if not self._task.withdraws and "behind-watermark" not in self._tally.notices:
             self._tally.notice("behind-watermark", (
                 f"a record of {moment(time)} came after the clock had moved the watermark to {moment(self._time.reached)}. It is "
-                f"joined, but {what} are not taken back. {UPGRADE}"
+                f"joined, but {what} are not withdrawn. {UPGRADE}"
             ))

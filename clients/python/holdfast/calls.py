@@ -1,4 +1,4 @@
-"""How the functions of a program are called: with one value, or with those of a batch."""
+"""How the functions of a program are called: with one value, or with all values of a batch."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from .waiting import RELEASE
 ASYNC_CAPACITY = 100
 """How many calls of a coroutine function run at a time on a stream without a key: Flink's default."""
 
-MANY = 1000  # contexts of timers that are kept
+MANY = 1000  # the number of timer contexts that are cached
 
 
 def _listed(results: Any) -> list[Any]:
-    """What a function returned or yields, which is when a generator runs."""
+    """Returns the values that a function has returned or yields, as a list. A generator runs here."""
     return list(results or ())
 
 
@@ -38,15 +38,15 @@ def _copies(results: Iterator[Any]) -> Iterator[Any]:
 
 
 def _tagged(result: Any) -> bool:
-    """Whether a process function puts a value out at its side."""
+    """Reports whether a result of a process function is meant for a side output."""
     return type(result) is tuple and len(result) == 2 and type(result[0]) is OutputTag
 
 
 def each(
     kind: str, operator: Operator, function: Any, out: Each, sides: dict[str, Any], argument: int = 0, shares: bool = False
 ) -> Each:
-    """Returns what handles one value. Side outputs are by the ids of their tags; what nobody gets is dropped. The results are
-    copied unless `shares` is set."""
+    """Returns a function that handles one value. Side outputs are keyed by the ids of their tags, and values that nobody reads
+    are dropped. The results are copied unless `shares` is set."""
     own, unchanging = same if shares else copied, UNCHANGING
     call, task, uid = method(kind, function, argument), operator.task, operator.uid
     if is_async(call):
@@ -115,8 +115,8 @@ def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[s
     """Calls `on_timer` of a function for each of its timers, as a unit."""
     task, fire = operator.task, function.on_timer
     counts, emitted = task.totals.counts, task.totals.of(operator.uid).output()
-    taken = getattr(function, "_take_timer", None)  # what it does outside of the unit; False: the timer is not for it
-    contexts: dict[tuple[TimeDomain, str], OnTimerContext] = {}  # those of the newest names
+    taken = getattr(function, "_take_timer", None)  # runs outside the unit, and returns False to ignore the timer
+    contexts: dict[tuple[TimeDomain, str], OnTimerContext] = {}  # the contexts for the most recent timer names
     describe = partial(timer_unit, operator)
     if is_async(fire):
         fire = task.waiting(fire, single=False)
@@ -137,11 +137,11 @@ def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[s
     def on_timer(timestamp: int, domain: TimeDomain, name: str) -> None:
         waiting = operator.time.waiting
         if timestamp == PENDING and name == RELEASE:
-            if waiting is not None:  # or else the state has been dropped
+            if waiting is not None:  # otherwise the state has been dropped
                 waiting.release()
             return
         if waiting is not None and domain is EVENT_TIME:
-            waiting.remove_timer(timestamp, name)  # also if the function fails
+            waiting.remove_timer(timestamp, name)  # even if the function fails
         before = counts[emitted]
         if taken is None or taken(timestamp, name):
             task.units.run(operator, describe, deliver, timestamp, domain, name)
@@ -162,7 +162,7 @@ def _dropped(*_: Any) -> None:
 
 
 def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: dict[str, Any]) -> Columns:
-    """What handles a batch of values without effects, and the records that they came from."""
+    """Returns a function that handles a batch of values without side effects, along with the records that they came from."""
     context = (ProcessContext(operator),) if kind == "Process" else ()
     task: Task = operator.task  # type: ignore[assignment]
     capacity = function.capacity if isinstance(function, AsyncMap) else ASYNC_CAPACITY
@@ -189,7 +189,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
 
 
 def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple[list[Any], list[int]]:
-    """Emits what is for side outputs, and returns the others."""
+    """Emits the results that are meant for side outputs, and returns the others."""
     tagged = list(map(_tagged, values))
     if True in tagged:
         for tag, out in sides.items():
@@ -213,7 +213,7 @@ def _columns_of(
         return copied(await call(value))
 
     def begin(value: Any, record: int) -> Any:
-        if context:  # of a call that runs beside others
+        if context:  # for a call that runs concurrently with others
             return collected(call(value, AtRecord(context[0], task.time_of(record))))
         return (result if copies else call)(value) if single else collected(call(value))
 
@@ -221,11 +221,11 @@ def _columns_of(
         return copied(value) if task.retries and not task.reuses_objects else value
 
     def outcome(value: Any, record: int, first: list[Any]) -> Any:
-        """Returns the result of a call that has ended; for a retry it makes another call."""
+        """Returns the result of a completed call. For a retry, it makes another call."""
         return first.pop().result() if first else task.wait_for(begin(value, record))
 
     async def begun(values: list[Any], records: Sequence[int]) -> list[Any]:
-        """The calls, all of them done unless one has failed and the attempt with it."""
+        """Starts the calls and returns them. All are done, unless one has failed and has ended the attempt."""
         calls = [asyncio.ensure_future(begin(fresh(value), record)) for value, record in zip(values, records)]
         until = asyncio.FIRST_EXCEPTION if task.tolerance is None else asyncio.ALL_COMPLETED
         for late in (await asyncio.wait(calls, return_when=until))[1]:

@@ -1,4 +1,4 @@
-"""What an attempt does for checkpoints, and for the last one at the end of its input (docs/protocol.md, 6 and 8.2)."""
+"""An attempt's handling of checkpoints, including the last one at the end of its input (docs/protocol.md, 6 and 8.2)."""
 
 from __future__ import annotations
 
@@ -24,17 +24,17 @@ Marks = list[tuple[Output, int]]
 
 
 class Seal(NamedTuple):
-    """The cut of a checkpoint that is not flushed as a whole."""
+    """The cut of a checkpoint whose changes are not all flushed yet."""
 
     checkpoint: int
     positions: list[job.Position]
     snapshot: dict[str, Any]  # operator_states or declined, key_types and totals
-    marks: Marks  # what must be safe of the outputs
-    confirmed: Callable[[], bool]  # whether the positions are of the topics that they name
+    marks: Marks  # the output that must be safe
+    confirmed: Callable[[], bool]  # reports whether the positions belong to the topics that they name
 
 
 class Checkpoints:
-    """Those of an attempt. It belongs to the processing thread, as the attempt does."""
+    """The checkpoints of an attempt. Like the attempt, this object belongs to the processing thread."""
 
     def __init__(
         self, assign: pb.Assign, link: Link, window: Window, task: Task, poller: Poller | Inputs, log: logging.Logger
@@ -42,17 +42,17 @@ class Checkpoints:
         self._link, self._window, self._task, self._poller, self._log = link, window, task, poller, log
         self.enabled = assign.checkpoints_enabled
         self.seal: Seal | None = None
-        self.halted = 0  # the checkpoint after whose cut nothing is processed until it is decided
+        self.halted = 0  # the checkpoint whose cut has halted processing until it is decided
         self.completed = assign.latest_completed_id
         self._last_barrier = 0
         self._waiting: pb.Barrier | None = None
         self._commits: deque[tuple[int, list[job.Position]]] = deque()
         self._end_after: int | None = None  # the newest checkpoint before the end of the input
-        self.tell_time: Callable[[], None] = lambda: None  # how far the source has come, before the cut
-        self.time_ended: Callable[[], bool] = lambda: True  # of a source; no cut with DRAIN is made before
+        self.tell_time: Callable[[], None] = lambda: None  # reports the source's event-time progress before the cut
+        self.time_ended: Callable[[], bool] = lambda: True  # a source makes no cut with DRAIN until this is true
 
     def barrier(self, barrier: pb.Barrier) -> None:
-        """Makes the cut, or notes that it has to wait: until there are positions, and without checkpoints for output (6.11)."""
+        """Makes the cut, or notes that it has to wait for positions or, in a job without checkpoints, for output (6.11)."""
         if barrier.checkpoint_id <= self._last_barrier:
             return
         if self.enabled and self._poller.resolved() and (barrier.then != job.BARRIER_THEN_DRAIN or self.time_ended()):
@@ -61,15 +61,15 @@ class Checkpoints:
             self._waiting = barrier
 
     def waiting(self) -> pb.Barrier | None:
-        """A barrier whose cut waits for the output before it."""
+        """Returns the barrier whose cut waits for earlier output, if any."""
         return None if self._waiting is None or not self._poller.resolved() or self.drains() else self._waiting
 
     def drains(self) -> bool:
-        """Whether a cut waits for the end of time. No record is processed meanwhile (15.4)."""
+        """Reports whether a cut waits for the end of time. No record is processed meanwhile (15.4)."""
         return self._waiting is not None and self._waiting.then == job.BARRIER_THEN_DRAIN and not self.time_ended()
 
     def begin(self, barrier: pb.Barrier) -> None:
-        """Makes the cut between two records (6.1). What the records before it emitted leaves now."""
+        """Makes the cut between two records (6.1), and sends the output of the earlier records."""
         task, n, self._waiting = self._task, barrier.checkpoint_id, None
         snapshot = self.snapshot(n) | {"key_types": seen_key_types(operator for operator, _ in task.functions)}
         snapshot["totals"] = task.totals.proto()
@@ -80,20 +80,20 @@ class Checkpoints:
         self.seal = Seal(n, positions, snapshot, self.mark(everything=ends), self._poller.confirm(positions))
         self._last_barrier, self.halted = n, n if ends else 0
         self.tell_time()
-        task.published.send()  # the order of the stream is the cut of the output (12.2)
+        task.published.send()  # the order of the stream also cuts the output (12.2)
         passed = pb.BarrierPassed(checkpoint_id=n, ended_through_ms=task.time.ended_through(), **self._poller.place())
         self._link.send(pb.OperatorMessage(barrier_passed=passed))
         self._window.add(changes)
 
     def snapshot(self, checkpoint: int) -> dict[str, Any]:
-        """The operator state of this moment, or why there is none (6.9, 6.10)."""
+        """Returns the current operator state, or the reason why it cannot be taken (6.9, 6.10)."""
         try:
             states = self._task.snapshot(checkpoint)
             size, limit = sum(len(state.content) for state in states), self._window.limits.operator_state_bytes
             if size > limit:
                 raise TooLargeError(
-                    f"the operator state of a subtask has {size} bytes, at most {limit} are allowed: keep less, or keep "
-                    "what grows in keyed state (of the state backends, memory allows least)"
+                    f"the operator state of a subtask has {size} bytes, at most {limit} are allowed: keep less, or move "
+                    "data that grows to keyed state (the state backend memory allows the least)"
                 )
         except Exception as error:
             self._log.warning("checkpoint %d has no operator state: %s", checkpoint, error)
@@ -105,7 +105,9 @@ class Checkpoints:
         return {"operator_states": states}
 
     def ready(self) -> bool:
-        """CheckpointReady follows the last flush of the seal, once the output before it is safe, and its positions are (6.2)."""
+        """Sends CheckpointReady after the last flush of the seal, once the earlier output is safe and the positions are confirmed
+        (6.2).
+        """
         seal = self.seal
         if seal is None:
             return True
@@ -121,7 +123,7 @@ class Checkpoints:
         return True
 
     def cut(self, seal: Seal) -> list[job.Position]:
-        """Positions are those of the barrier, however many records were processed since."""
+        """Returns the positions at the barrier, however many records were processed since."""
         return seal.positions
 
     def complete(self, n: int) -> None:
@@ -133,9 +135,9 @@ class Checkpoints:
                 self._poller.commit(positions)
 
     def aborted(self, n: int) -> None:
-        """What was sealed leaves all the same, as an ordinary flush (6.6)."""
+        """Handles an aborted checkpoint. Its sealed changes are still sent, as an ordinary flush (6.6)."""
         if n >= self.halted:
-            self.halted = 0  # outcomes come in order, and the newest may stand for those before
+            self.halted = 0  # outcomes arrive in order, and the newest may stand for earlier ones
         if self._waiting is not None and self._waiting.checkpoint_id <= n:
             self._waiting = None
         self._commits = deque(commit for commit in self._commits if commit[0] != n)
@@ -143,23 +145,23 @@ class Checkpoints:
             self.seal = None
 
     def mark(self, everything: bool) -> Marks:
-        """How much was emitted so far, of the outputs that a checkpoint waits for, or of all where the job may end."""
+        """Marks the output so far. It covers the outputs that a checkpoint waits for, or all outputs if the job may end."""
         return [(output, output.mark()) for output in self._task.outputs if everything or output.waits]
 
     # At the end of the input
 
     def end_input(self) -> None:
-        """Asks for a checkpoint that has all of the input (8.2)."""
-        self._task.published.send()  # other subtasks are at their ends behind it
+        """Asks for a checkpoint that covers all of the input (8.2)."""
+        self._task.published.send()  # EndOfInput must follow the output for other subtasks
         self._end_after = max(self._last_barrier, self.completed)
         self.tell_end_of_input()
 
     def may_finish(self) -> bool:
-        """A checkpoint has completed whose cut is after the end of the input."""
+        """Reports whether a checkpoint has completed whose cut is after the end of the input."""
         return self._end_after is not None and (not self.enabled or self.completed > self._end_after)
 
     def tell_end_of_input(self) -> None:
-        """It has no seq, so it goes again after each resume."""
+        """Sends EndOfInput. The message has no seq, so it is sent again after each resume."""
         if self._end_after is not None and not self.may_finish():
             self._link.send(pb.OperatorMessage(end_of_input=pb.EndOfInput(after_checkpoint_id=self._end_after)))
 

@@ -25,8 +25,8 @@ log = logging.getLogger("holdfast")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Codec:
-    """One type of values. The working copy keeps what `hold` makes of a value, which nobody can change, and `give` makes
-    a value of it again. `hold` refuses what would not come back with a StateError."""
+    """Encodes one type of values. `hold` converts a value into the immutable form that the working copy keeps, and `give`
+    converts it back. `hold` raises a StateError for a value that would not come back unchanged."""
 
     name: str
     encode: Callable[[Any], bytes]
@@ -34,18 +34,18 @@ class Codec:
     hold: Callable[[Any], Any] = same
     give: Callable[[Any], Any] = same
     type: Any = None  # the class of values that are held as they are
-    column: str = ""  # the format of struct where every value has 8 bytes, s for texts
-    untyped: bool = False  # it is JSON without a declared type
+    column: str = ""  # the struct format of 8-byte values, or s for strings
+    untyped: bool = False  # the values are JSON without a declared type
 
     def fits(self, values: list[Any]) -> bool:
-        """Whether values of the type can all be stored."""
+        """Reports whether all values of the type can be stored."""
         try:
             return self.column not in ("q", "s") or bool(self.pack(values))
         except (ValueError, struct.error):
             return False
 
     def pack(self, held: Sequence[Any]) -> tuple[list[int], bytes]:
-        """The lengths and the bytes of a column."""
+        """Encodes values as a column, and returns its lengths and its bytes."""
         if self.column == "s":
             if (text := "".join(held)).isascii():
                 return list(map(len, held)), text.encode()
@@ -56,7 +56,7 @@ class Codec:
         return list(map(len, cells)), b"".join(cells)
 
     def unpack(self, found: bytes, lengths: Sequence[int], data: bytes) -> list[Any]:
-        """What is held of a column; None where nothing was found."""
+        """Decodes a column into held values, with None for each key that was not found."""
         if not any(found):
             return [None] * len(found)
         if self.column in ("q", "d") and 0 not in found:
@@ -65,7 +65,7 @@ class Codec:
 
 
 def split(lengths: Sequence[int], data: AnyStr) -> list[AnyStr]:
-    """The cells of a column."""
+    """Splits a column into its cells."""
     return list(map((io.StringIO(data, newline="") if isinstance(data, str) else io.BytesIO(data)).read, lengths))
 
 
@@ -92,7 +92,7 @@ def _text(value: Any) -> str:
 
 
 def _truth(value: Any) -> bool:
-    """Numbers count as in Python, and so does the bool of numpy."""
+    """Converts a value to bool. Numbers convert as in Python, and so does numpy's bool."""
     if type(value).__module__ != "numpy":
         operator.index(value)
     return bool(value)
@@ -107,8 +107,8 @@ SCALARS = {int: INT64, float: FLOAT64, str: STRING, bytes: BYTES, bool: BOOL}
 
 
 def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -> Codec:
-    """The codec of int, float, str, bytes, bool and protobuf message classes; everything else is JSON. `state` names the state in
-    errors. Raises JobProgramError for a type whose values cannot be kept."""
+    """Returns the codec for a type. int, float, str, bytes, bool and protobuf messages have their own codecs, and everything else
+    is JSON. `state` names the state in errors. Raises JobProgramError for a type whose values cannot be kept."""
     if scalar := SCALARS.get(type_) if isinstance(type_, type) else None:
         return dataclasses.replace(scalar, hold=_holding(scalar, state))
     if isinstance(type_, type) and issubclass(type_, Message):
@@ -139,8 +139,8 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
-    """Converts a value to the type, or refuses it. The log names the first value of each class that comes back unequal or without
-    its class."""
+    """Converts a value to the type, or rejects it. For each class, it logs the first value that would come back unequal or as
+    another class."""
     type_, convert, told = codec.type, codec.hold, set()
     certain = type_ not in (int, str)
 
@@ -178,18 +178,19 @@ def _message(type_: Any, state: str) -> Codec:
 
 
 def chunk(value: bytes) -> bytes:
-    """A length and as many bytes: a part of a list or a map."""
+    """Encodes a part of a list or a map as its length followed by its bytes."""
     return _LENGTH.pack(len(value)) + value
 
 
 def chunked(values: Iterable[bytes]) -> bytes:
-    """Many such parts, one after the other."""
+    """Encodes several such parts, one after another."""
     pack = _LENGTH.pack
     return b"".join([pack(len(value)) + value for value in values])
 
 
 def chunks(data: bytes, timed: bool, parts: int) -> list[tuple[Any, ...]]:
-    """The elements of a list (1 part) or the entries of a map (2 parts), each after its time in ms, or 0."""
+    """Decodes the elements of a list (1 part each) or the entries of a map (2 parts each). Each comes with its time in ms, or 0.
+    """
     out, at = [], 0
     while at < len(data):
         cell: list[Any] = [0]
@@ -198,7 +199,7 @@ def chunks(data: bytes, timed: bool, parts: int) -> list[tuple[Any, ...]]:
         for _ in range(parts):
             end = at + 4 + _LENGTH.unpack_from(data, at)[0]
             if end > len(data):
-                raise ValueError("a part is longer than its list or map")
+                raise ValueError("the stored list or map is damaged: an element extends beyond its end")
             cell.append(data[at + 4 : end])
             at = end
         out.append(tuple(cell))

@@ -25,7 +25,7 @@ log = logging.getLogger("holdfast")
 
 @dataclasses.dataclass
 class Committed(Generic[T]):
-    """A batch of output whose checkpoint has completed. If it comes again, it has the same id and values."""
+    """A batch of output whose checkpoint has completed. If it is delivered again, it has the same id and values."""
 
     values: list[T]
     id: str
@@ -33,20 +33,22 @@ class Committed(Generic[T]):
     sink: str = ""
     """The id of the sink. A restore, a new version and a rescale each start a new one."""
     position: int = 0
-    """Rises from batch to batch of one sink id."""
+    """Increases from batch to batch for the same sink id."""
     value_ids: list[str] = dataclasses.field(default_factory=list)
     """An idempotency key for each value."""
     rejected: dict[int, str] = dataclasses.field(default_factory=dict)
 
     def reject(self, index: int, reason: object) -> None:
-        """Reports a value that the target will never take. The job's policy for failed records applies to it."""
+        """Reports a value that the target will never accept. The job's policy for failed records applies to it."""
         if not 0 <= index < len(self.values):
             raise IndexError(f"cannot reject value {index} of a batch of {len(self.values)}")
         self.rejected[index] = str(reason)
 
 
 class CommittedSink(ConnectorSink):
-    """Keeps values in the cluster as they would go to other subtasks, and gives them to the function when they come back."""
+    """Stores values in the cluster, in the encoding used between subtasks, and passes them to the function once they are
+    committed.
+    """
 
     def __init__(self, uid: str, function: Callable[[Committed[Any]], Any], timeout: Duration | str | None) -> None:
         check_call("the function of sink_committed", function, "batch")
@@ -54,7 +56,7 @@ class CommittedSink(ConnectorSink):
         self.uid, self._function, self._codec = uid, function, Pickled(uid)
 
     def appends(self) -> bool:
-        """The function gets provisional values at once."""
+        """Returns False, because the function gets provisional values immediately."""
         return False
 
     def _cells(self, value: Any) -> Cells:

@@ -1,4 +1,4 @@
-"""The settings of jobs in a file and in the environment, for those that programs do not make (docs/configuration.md)."""
+"""Job settings from a file and from the environment. They apply unless the program sets them (docs/configuration.md)."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from .errors import JobProgramError
 
 
 class Loaded(NamedTuple):
-    """What is configured of jobs, by the names of the keys, and what is to be said of it."""
+    """The configured job settings by key, and the notes to log about them."""
 
     values: dict[str, Any]
     notes: list[str]
 
 
 def load() -> Loaded:
-    """Reads the file that HOLDFAST_CONFIG names, all of which is checked, and over it the environment. Raises JobProgramError
-    with every problem: a misspelled key would let a job run with other settings than its owner thinks."""
+    """Reads and validates the file that HOLDFAST_CONFIG names, and then the environment, which overrides it. Raises
+    JobProgramError for any problem, because a misspelled key would let a job run with other settings than its owner expects."""
     found, notes, problems = Loaded({}, []), [], []
     if name := os.environ.get("HOLDFAST_CONFIG"):
         file = File(name)
@@ -30,7 +30,7 @@ def load() -> Loaded:
         notes += _ignored(name, file.ignored)
         _layer(file.entries, found, problems)
     entries, ignored, strangers = _environment()
-    notes += _ignored("environment", ignored) + strangers  # the process may belong to somebody who knows nothing of the cluster
+    notes += _ignored("environment", ignored) + strangers  # the process's owner may know nothing about the cluster
     _layer(entries, found, problems)
     longest, first = (f"restart-strategy.exponential-delay.{name}-backoff" for name in ("max", "initial"))
     if found.values.get(longest, 60_000) < found.values.get(first, 1000):
@@ -42,7 +42,7 @@ def load() -> Loaded:
 
 
 def _environment() -> tuple[list[Entry], list[Ignored], list[str]]:
-    """The keys of jobs, those of Flink without effect, and what looks like a key and is none."""
+    """Sorts the environment's variables into job keys, Flink keys without effect, and unknown names that look like keys."""
     entries, ignored, strangers = [], [], []
     for name, text in sorted(os.environ.items()):
         if not name.startswith(PREFIX) or not text or is_no_key(name):
@@ -61,7 +61,9 @@ def _environment() -> tuple[list[Entry], list[Ignored], list[str]]:
 
 
 def _layer(entries: list[Entry], found: Loaded, problems: list[str]) -> None:
-    """Puts the values of one source over what is there. An old name beside the new one is an error where their values differ."""
+    """Applies the values of one source over the existing ones. It is an error if an old and a new name of a key have different
+    values.
+    """
     here: dict[str, Entry] = {}
     for entry in entries:
         key, place = entry.key, entry.place if entry.place.startswith(PREFIX) else f"{entry.place}: {entry.spelled}"
@@ -80,7 +82,7 @@ def _layer(entries: list[Entry], found: Loaded, problems: list[str]) -> None:
 
 
 def _ignored(place: str, keys: Iterable[Ignored]) -> list[str]:
-    """One line of the keys of Flink with the same advice."""
+    """Returns one log line for each group of Flink keys with the same advice."""
     by_advice: dict[str, list[str]] = {}
     for key in keys:
         by_advice.setdefault(key.advice, []).append(key.name)
@@ -92,7 +94,7 @@ def _ignored(place: str, keys: Iterable[Ignored]) -> list[str]:
 
 
 def _idle(values: dict[str, Any]) -> list[str]:
-    """Names options of a restart strategy that is not the one chosen."""
+    """Returns notes about options that belong to a restart strategy other than the chosen one."""
     chosen = values.get("restart-strategy.type")
     options = [name for name in values if name.startswith("restart-strategy.") and name.count(".") > 1]
     return [

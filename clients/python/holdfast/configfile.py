@@ -13,7 +13,7 @@ IGNORED_LINE = re.compile(r"([\w$][\w$.-]*):[ \t]+(\S.*)")
 
 
 class Entry(NamedTuple):
-    """One value as a source has it. `place` is the line of a file, or a variable."""
+    """One value as its source gives it. `place` is the line of a file, or the name of a variable."""
 
     key: Key
     spelled: str
@@ -29,7 +29,7 @@ class Ignored(NamedTuple):
 
 
 class File:
-    """What a file says, and what is wrong with it."""
+    """The content of a configuration file, and its problems."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -44,12 +44,12 @@ class File:
             self._problem(0, "", error.strerror or str(error))
             return
         if len(data) > MAX_BYTES:
-            self._problem(0, "", f"it is larger than {MAX_BYTES} bytes, which no configuration is")
+            self._problem(0, "", f"the file is larger than {MAX_BYTES} bytes, which is too large for a configuration")
             return
         try:
             self._parse(_plain(data))
         except UnicodeDecodeError as error:
-            self._problem(0, "", f"it is not a text file: byte {error.start} is no UTF-8; save it as plain UTF-8")
+            self._problem(0, "", f"it is not a text file: byte {error.start} is not UTF-8; save it as plain UTF-8")
 
     def _problem(self, line: int, key: str, message: str) -> None:
         place = f"{self.name}:{line}" if line else self.name
@@ -69,7 +69,7 @@ class File:
             self._mapping(root, "")
 
     def _decode(self, text: str) -> Any:
-        """The only document, or None if there is none, nothing in it, or a problem."""
+        """Returns the file's only YAML document, or None if the document is missing, empty or invalid."""
         import yaml  # only programs with a file pay for it
 
         try:
@@ -81,16 +81,18 @@ class File:
             self._problem(mark.line + 1 if mark else 1, "", f"it is not YAML: {why}")
             return None
         if len(documents) > 1:
-            self._problem(_line(documents[1]), "", "a second document begins; a configuration is one document")
+            self._problem(
+                _line(documents[1]), "", "the file has a second YAML document; a configuration must be a single document"
+            )
         elif aliases:
-            self._problem(_line(aliases[0]), "", "there is an alias, which a configuration cannot have")
+            self._problem(_line(aliases[0]), "", "the file has a YAML alias, which a configuration cannot have")
         elif documents and documents[0] is not None and not (documents[0].id == "mapping" and not documents[0].value):
             return None if _is_null(documents[0]) else documents[0]
         return None
 
     def _without_ignored(self, text: str) -> str:
-        """The file without the lines of Flink's keys that have no effect: Flink 1.x takes all after the colon as the value, also
-        where it is no YAML."""
+        """Returns the text without the lines of Flink keys that have no effect. Flink 1.x takes everything after the colon as the
+        value, even if it is not valid YAML."""
         lines = text.splitlines(keepends=True)
         for i, line in enumerate(lines):
             match = IGNORED_LINE.match(line)
@@ -100,7 +102,7 @@ class File:
         return "".join(lines) if self.ignored else ""
 
     def _mapping(self, node: Any, prefix: str) -> None:
-        """Walks the keys of a level."""
+        """Reads the keys of one level of nesting."""
         lines: dict[str, int] = {}
         for key, value in node.value:
             line = _line(key)
@@ -112,14 +114,18 @@ class File:
             if name not in BY_SPELLING and not below and self._flink(name, line, value):
                 continue
             if first != line or not below and name in self._seen:
-                self._problem(line, _cut(name), f"it is there twice; the first is in line {self._seen.get(name, first)}")
+                self._problem(
+                    line, _cut(name), f"the key is set twice; the first occurrence is in line {self._seen.get(name, first)}"
+                )
             elif below:
                 self._mapping(value, name + ".")
             else:
                 self._leaf(name, line, value)
 
     def _flink(self, name: str, line: int, value: Any) -> bool:
-        """Takes a key of Flink that is none here, with all that is below it. There it may be written twice."""
+        """Handles a Flink key that Holdfast does not have, with everything nested below it. Flink allows such a key to appear
+        twice.
+        """
         known = flink(name, value.value if value.id == "scalar" else "")
         if known is None:
             return False
@@ -130,7 +136,7 @@ class File:
         return True
 
     def _leaf(self, name: str, line: int, value: Any) -> None:
-        """Takes the value of a key."""
+        """Reads the value of a key."""
         self._seen[name], key = line, BY_SPELLING.get(name)
         if key is None and _is_null(value) and is_family(name):
             self._problem(line, name, "it has no keys below it")
@@ -145,7 +151,7 @@ class File:
 
 
 def _plain(data: bytes) -> str:
-    """The text of a file, also of one in UTF-16, which Windows writes under the name of Unicode."""
+    """Decodes the text of a file. It also accepts UTF-16, which Windows calls Unicode."""
     utf16 = data.startswith((b"\xff\xfe", b"\xfe\xff"))
     return data.decode("utf-16" if utf16 else "utf-8-sig")
 
@@ -159,7 +165,7 @@ def _is_null(node: Any) -> bool:
 
 
 def _cut(name: str) -> str:
-    """Shortens what is too long for a key."""
+    """Shortens a name that is too long to be a key."""
     return name if len(name) <= 100 else name[:100] + "..."
 
 

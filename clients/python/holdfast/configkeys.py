@@ -1,4 +1,4 @@
-"""The keys of the configuration: keys.json has them from internal/config, which is what nodes and the Go client read."""
+"""The configuration keys. keys.json is generated from internal/config, which the nodes and the Go client use."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ def _measure(text: str, units: dict[str, int], named: str) -> int:
 
 
 def duration(text: str) -> int:
-    """A duration in ms: `5 s`, `10min`, `PT1M30S`; a number alone is ms."""
+    """Parses a duration into ms, such as `5 s`, `10min` or `PT1M30S`. A bare number means ms."""
     if (iso := _ISO.fullmatch(text.strip())) is None:
         return _measure(text, _MS, "d, h, min, s and ms")
     return int(sum(Fraction(part or 0) * ms for part, ms in zip(iso.groups(), (86_400_000, 3_600_000, 60_000, 1000))))
 
 
 def size(text: str) -> int:
-    """A size in bytes: `64 mb`; units are powers of 1024."""
+    """Parses a size into bytes, such as `64 mb`. Units are powers of 1024."""
     return _measure(text, _BYTES, "b, kb, mb, gb and tb")
 
 
@@ -55,7 +55,7 @@ def _boolean(text: str) -> bool:
 
 def _number(text: str) -> int:
     if not text.strip().isdecimal():
-        raise ValueError(f'"{text}" is not a whole number from 0')
+        raise ValueError(f'"{text}" is not a non-negative whole number')
     return int(text)
 
 
@@ -79,24 +79,24 @@ class Key:
         self.secret, self._tags = tags.get("secret", False), tags
 
     def read(self, text: str) -> tuple[Any, str]:
-        """The value, and what is to be said of it. ValueError: it cannot be used."""
+        """Returns the parsed value, and a note to log about it. Raises ValueError if the value is invalid."""
         if (word := self._tags.get("zero_word")) and text.strip().lower() == word:
             return 0, ""
         value = self._word(text) if self.type == "text" else _READ[self.type](text)
         if self._tags.get("zero") and not value:
             return value, ""
-        for bound, sign, where in ("min", 1, "below the least"), ("max", -1, "above the largest"):
+        for bound, sign, where in ("min", 1, "below the minimum"), ("max", -1, "above the maximum"):
             limit = self._tags.get(bound)
             if limit is None or sign * value >= sign * (nearest := _READ[self.type](limit)):
                 continue
-            wrong = f"{text} is {where} value, {limit}"
+            wrong = f"{text} is {where}, {limit}"
             if not self._tags.get("nearest"):
                 raise ValueError(wrong)
             return nearest, f"{wrong}; {limit} counts" if sign < 0 else ""
         return value, ""
 
     def _word(self, text: str) -> str:
-        """One of the words of the key, for which there may be other spellings."""
+        """Parses one of the key's allowed words, which may have several spellings."""
         if self._tags.get("syntax") == "directory":
             return _directory(text)
         words = self._tags.get("values")
@@ -116,16 +116,16 @@ class Key:
 
 
 def _directory(text: str) -> str:
-    """What is before the path. The rest is judged by the nodes, which know what they allow."""
+    """Checks the scheme of a directory. The nodes validate the rest, because only they know what they allow."""
     if text.startswith("/"):
         raise ValueError(f'"{text}" has no scheme; a mount that every node has at the same path is written file://{text}')
     if not re.match(r"[A-Za-z][\w+.-]*:/", text):
-        raise ValueError(f'"{text}" is no directory; it is written like file:///path, s3://bucket/path or hdfs://host:port/path')
+        raise ValueError(f'"{text}" is not a directory URL; write it like file:///path, s3://bucket/path or hdfs://host:port/path')
     return text
 
 
 def variable(key: str) -> str:
-    """The environment's name of a key."""
+    """Returns the name of the environment variable for a key."""
     return PREFIX + re.sub("[.-]", "_", key).upper()
 
 
@@ -135,20 +135,20 @@ BY_VARIABLE = {variable(spelling): spelling for spelling in BY_SPELLING}
 
 
 def is_no_key(name: str) -> bool:
-    """Whether a variable of the environment means something else."""
+    """Reports whether an environment variable has a meaning other than a configuration key."""
     named = any(name == known or known.endswith("*") and name.startswith(known[:-1]) for known in _DATA["variables"])
     return named or re.search(_DATA["foreign"], name) is not None
 
 
 class Flink(NamedTuple):
-    """A key of Flink that has no effect here, or that is refused with a problem."""
+    """A Flink key that either has no effect here or is rejected."""
 
     advice: str
     problem: str
 
 
 def flink(key: str, value: str) -> Flink | None:
-    """What becomes of a key of Flink that is none here."""
+    """Returns how a Flink key that Holdfast does not have is treated."""
     advice, ignored = _find(_FLINK["ignored"], key)
     refused, longer = _find(_FLINK["refused"], key)
     if refused is not None and longer > ignored and value.strip().upper() not in refused.get("except", ()):
@@ -157,7 +157,9 @@ def flink(key: str, value: str) -> Flink | None:
 
 
 def _find(table: dict[str, T], key: str) -> tuple[T | None, int]:
-    """The entry for a key: that of its name, or of the longest beginning, which counts for the family itself too."""
+    """Returns the entry for a key: the one with its exact name, or else with the longest prefix. A prefix also matches the name
+    of its family.
+    """
     if key in table:
         return table[key], len(key) + 1
     found = [pattern for pattern in table if pattern.endswith("*") and f"{key}.".startswith(pattern[:-1])]
@@ -166,7 +168,7 @@ def _find(table: dict[str, T], key: str) -> tuple[T | None, int]:
 
 
 def flink_variable(name: str) -> str:
-    """The key of Flink that a variable is named after, or nothing."""
+    """Returns the Flink key that a variable is named after, if any."""
     found = [
         pattern.rstrip("*").rstrip(".") for pattern in _flink_patterns()
         if variable(pattern) == name or pattern.endswith("*") and name.startswith(variable(pattern[:-1]))
@@ -175,7 +177,7 @@ def flink_variable(name: str) -> str:
 
 
 def is_family(name: str) -> bool:
-    """Whether there are keys below a name."""
+    """Reports whether a name is the prefix of other keys."""
     return any(key.startswith(f"{name}.") for key in (*BY_SPELLING, *_flink_patterns()))
 
 
@@ -185,7 +187,7 @@ def _flink_patterns() -> Iterator[str]:
 
 
 def did_you_mean(written: str, candidates: Iterable[str]) -> str:
-    """A hint at the candidate that was most likely meant, or nothing."""
+    """Returns a hint that names the most likely intended candidate, or an empty string."""
     if len(written) > 100:
         return ""
     lower, best, changes = written.lower(), "", max(2, len(written) // 4) + 1
@@ -202,7 +204,7 @@ def did_you_mean(written: str, candidates: Iterable[str]) -> str:
 
 
 def _distance(a: str, b: str) -> int:
-    """The letters to insert, delete, replace or swap with their neighbor."""
+    """Returns the edit distance: the number of letters to insert, delete, replace or swap with a neighbor."""
     before: list[int] = []
     last = list(range(len(b) + 1))
     for i in range(1, len(a) + 1):

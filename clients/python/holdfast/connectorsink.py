@@ -20,11 +20,11 @@ from .stamps import Label, Withdrawal, header_of
 Cells = Sequence[tuple[bytes | None, bytes | None]]
 """The keys and values of the records for one value of a stream."""
 Time = Callable[[], int | None]
-STAMP_BYTES = 96  # of a header with a stamp, at most
+STAMP_BYTES = 96  # the maximum size of a header with a stamp
 CHANGE_MARK = b'"change"'
 """The key of a row that was taken out of a change, and so has Debezium's forms (docs/simple-mode.md, S25)."""
 FILLER = re.compile(rb'null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*"')
-"""What Debezium puts into the columns of a deleted row that the database has not logged."""
+"""The placeholder values that Debezium puts into the columns of a deleted row that the database has not logged."""
 
 
 def _has_only_fillers(row: Any, key: Any) -> bool:
@@ -37,7 +37,7 @@ def _has_only_fillers(row: Any, key: Any) -> bool:
 
 
 def uid_for(prefix: str, place: str) -> str:
-    """Returns a uid made of the last name in a table, topic or path that is no pattern."""
+    """Returns a uid made from the last part of a table, topic or path that is not a pattern."""
     name = next((name for name in reversed(place.split("/")) if name and "*" not in name), "")
     return f"{prefix}-{re.sub(r'[^A-Za-z0-9_]+', '-', name)[:60]}".rstrip("-")
 
@@ -47,7 +47,7 @@ class SerializedRow(bytes):
 
 
 class RowsCrossing(Typed):
-    """How such rows go to other subtasks and into state."""
+    """Encodes serialized rows for other subtasks and for state."""
 
     def __init__(self, origin: str) -> None:
         super().__init__(origin, bytes)
@@ -94,7 +94,7 @@ class ConnectorSink:
         return SerializedRow(row or b"")
 
     def output(self, uid: str, convert: Callable[[Any], Any] | None, time: Time | None = None) -> RowOutput:
-        """Returns what takes the values of one attempt. `time` returns the event time of the current value."""
+        """Returns the output that receives the values of one attempt. `time` returns the event time of the current value."""
 
         def cells(value: Any) -> Cells:
             if type(value) is SerializedRow:
@@ -141,7 +141,7 @@ class ConnectorSink:
 
 
 class RowOutput(HostOutput):
-    """The rows of one attempt."""
+    """The output for the rows of one attempt."""
 
     def __init__(self, uid: str, cells: Callable[[Any], Cells], time: Time | None) -> None:
         super().__init__(uid, [], cells)
@@ -150,7 +150,7 @@ class RowOutput(HostOutput):
         self._lag = 0
 
     def take_stamps(self, label: Callable[[], Label | None], lag: int) -> None:
-        """Tells an upsert sink which rows are provisional. `label` returns that of the current value."""
+        """Tells an upsert sink which rows are provisional. `label` returns the label of the current value."""
         self._label, self._lag = label, lag
 
     def withdraw(self, withdrawal: Withdrawal) -> None:

@@ -27,7 +27,9 @@ class ConnectorSource:
         self.properties = properties_of({}, properties)
 
     def of_type(self, type_: Any) -> ConnectorSource:
-        """Returns the source for a stream of a class. Its fields are the default columns of CSV, and spell those of others."""
+        """Returns the source for a stream of a class. The class's fields are the default columns for CSV, and determine how the
+        columns of other formats are spelled.
+        """
         typed, columns = copy.copy(self), declaration(type_)
         if self.properties.get("columns", columns) == columns:
             typed.row_type = row_type_of(type_)

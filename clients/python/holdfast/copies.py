@@ -50,7 +50,7 @@ def copied_all(values: list[Any]) -> list[Any]:
 
 
 def listed(results: Iterable[Any] | None) -> list[Any]:
-    """Returns what a function yields, each value as it was when it was yielded."""
+    """Returns the values that a function yields, each as it was when it was yielded."""
     return [result if type(result) in UNCHANGING else copied(result) for result in results or ()]
 
 
@@ -157,7 +157,9 @@ class _Slots:
 
 
 def _slots_of(value: Any) -> list[str]:
-    """Returns the fields of a dataclass whose objects consist of nothing but those fields, in slots. Else it returns none."""
+    """Returns the fields of a dataclass whose objects consist of nothing but those fields, in slots. For other classes it returns
+    no fields.
+    """
     kind = type(value)
     if not dataclasses.is_dataclass(kind) or hasattr(value, "__dict__") or kind in copyreg.dispatch_table:
         return []
@@ -185,7 +187,7 @@ def _same(value: Any) -> Any:
 def _copier(value: Any) -> Copy:
     """Chooses how the values of a class are copied."""
     kind = type(value)
-    owns_resource = hasattr(kind, "__del__")  # a copy would release what the original still uses
+    owns_resource = hasattr(kind, "__del__")  # a copy would release a resource that the original still uses
     if kind in UNCHANGING or isinstance(value, (Enum, type)) or owns_resource or kind.__module__.startswith("pyarrow"):
         UNCHANGING.add(kind)
         return _same
@@ -199,7 +201,7 @@ def _copier(value: Any) -> Copy:
         return _Slots(kind, names)
     try:
         return _fields if only_fields(value) else _deep
-    except TypeError:  # a class written in C that pickle does not take
+    except TypeError:  # a class written in C that pickle does not support
         return _deep
 
 

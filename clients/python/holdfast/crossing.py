@@ -1,5 +1,5 @@
-"""How values are written that go to other subtasks, so that they come back equal and of the same type. Both ends are versions of
-one program, so the bytes mean nothing to others."""
+"""The encoding of values that go to other subtasks, which come back equal and of the same type. Both ends are versions of the
+same program, so the encoding is private to that program."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from .failures import Moved
 from .origins import Place
 from .stamps import Withdrawal
 
-PICKLED = b"\x80"  # the first byte of a pickle, with which no text in UTF-8 begins
-FIELDS = b"\x81"  # behind a pickle, which ends with a full stop: it has the class and the fields of an object
+PICKLED = b"\x80"  # the first byte of a pickle, which never starts UTF-8 text
+FIELDS = b"\x81"  # follows a pickle that holds an object's class and fields
 
 _classes: dict[bytes, Any] = {}  # by their pickles
 
@@ -37,7 +37,9 @@ def _made(cell: bytes) -> Any:
 
 
 def _unpickled_field(value: Any) -> str:
-    """Names the innermost field of a value that pickle does not take, for a message; empty if that is the value itself."""
+    """Returns the name of the innermost field of a value that cannot be pickled, for a message. It is empty if the value itself
+    is the cause.
+    """
     path, seen = "", set()
     while id(value) not in seen:
         seen.add(id(value))
@@ -62,11 +64,11 @@ def _pickles(value: Any) -> bool:
 
 
 class Pickled:
-    """Values of any type: texts as they are, and everything else as a pickle. What is held of a value nobody can change."""
+    """Encodes values of any type: strings as they are, and everything else as a pickle. The held form of a value is immutable."""
 
     def __init__(self, origin: str) -> None:
-        self._origin = origin  # the operator that puts them out
-        self._references: dict[type, bytes] = {}  # pickles of classes whose objects are only their fields, else empty
+        self._origin = origin  # the operator that emits the values
+        self._references: dict[type, bytes] = {}  # the pickle of each class that has only fields, else empty
 
     def hold_all(self, values: list[Any]) -> list[Any]:
         kinds = set(map(type, values))
@@ -85,34 +87,36 @@ class Pickled:
                 value.encode()
                 return value
             except UnicodeEncodeError:
-                pass  # half a character, which a pickle keeps
+                pass  # a lone surrogate, which a pickle can keep
         try:
             if reference := self._reference(value):
                 return pickle.dumps((reference, value.__dict__), 5) + FIELDS
             return pickle.dumps(value, 5)
         except Exception as error:
             raise TypeError(
-                f"what operator {self._origin!r} puts out goes to other subtasks, and a {type(value).__name__} cannot"
-                f"{_unpickled_field(value)}: {error}. It must be something that pickle takes, with classes and functions that a "
-                "module has under their names"
+                f"the output of operator {self._origin!r} goes to other subtasks, but a {type(value).__name__} cannot be pickled"
+                f"{_unpickled_field(value)}: {error}. Its classes and functions must be defined at the top level of a "
+                "module"
             ) from error
 
     def _reference(self, value: Any) -> bytes:
-        """For most objects pickle takes longer to write and find their class than for the rest."""
+        """Returns the cached pickle of a class. For most objects, pickle spends more time on writing and finding the class than
+        on the rest.
+        """
         kind = type(value)
         if kind not in self._references:
             self._references[kind] = pickle.dumps(kind, 5) if only_fields(value) else b""
         return self._references[kind]
 
     def pack(self, held: Sequence[Any]) -> tuple[list[int], bytes]:
-        """The lengths and the bytes of a column."""
+        """Encodes values as a column, and returns its lengths and its bytes."""
         if set(map(type, held)) == {str} and (text := "".join(held)).isascii():
             return list(map(len, held)), text.encode()
         cells = [cell.encode() if type(cell) is str else cell for cell in held]
         return list(map(len, cells)), b"".join(cells)
 
     def unpack(self, lengths: Sequence[int], data: bytes) -> list[Any]:
-        """What was held of a column."""
+        """Decodes a column into held values."""
         if data.isascii():  # so none is a pickle
             return split(lengths, data.decode())
         return [cell if cell.startswith(PICKLED) else cell.decode() for cell in split(lengths, data)]
@@ -127,7 +131,7 @@ class Pickled:
         try:
             return list(map(_made if FIELDS in bytes(map(itemgetter(-1), held)) else pickle.loads, held))
         except (AttributeError, ImportError):
-            return list(map(self.give, held))  # which says what is missing
+            return list(map(self.give, held))  # give reports what is missing
 
     def give(self, held: Any) -> Any:
         try:
@@ -144,10 +148,10 @@ class Pickled:
 
 
 class Typed:
-    """Values of a declared type, as a state has them."""
+    """Encodes values of a declared type as state does."""
 
     def __init__(self, origin: str, type_: Any) -> None:
-        self._codec: Codec = codec_of(type_, f"what operator {origin!r} puts out")
+        self._codec: Codec = codec_of(type_, f"the output of operator {origin!r}")
         self.hold, self.give, self.pack = self._codec.hold, self._codec.give, self._codec.pack
 
     def hold_all(self, values: list[Any]) -> list[Any]:
@@ -167,23 +171,25 @@ Crossing = Pickled | Typed
 
 
 def arrived(_: Any) -> Any:
-    """Stands for the key selector of an operator that runs here for another program: there keys come with their values."""
+    """The placeholder key selector of an operator that is attached to another program's job. There, keys arrive with their
+    values.
+    """
     raise TypeError("the keys are those of another program")
 
 
 @dataclasses.dataclass(frozen=True)
 class Head:
-    """Where the records of an edge enter a chain."""
+    """The point at which the records of an edge enter a chain."""
 
-    origin: str  # the operator that put them out
+    origin: str  # the operator that emitted the records
     codec: Crossing
     selector: Callable[[Any], Any] | None  # of the key
     take: Callable[[list[Any], Sequence[int]], None]
     withdraw: Callable[[Withdrawal], None]
-    keys: Codec | None = None  # of those that come with the values
+    keys: Codec | None = None  # the codec of keys that arrive with the values
 
     def shown(self, held: Any, place: Place | None) -> Moved:
-        """A record for people."""
+        """Describes a record for messages."""
         try:
             value = self.codec.give(held)
             return Moved(self.origin, place, None if self.selector is None else self.selector(value), value)

@@ -22,7 +22,7 @@ class Page:
     end: bool = False
     """The split has no more values, and is never read again."""
     wait: Duration = 0
-    """The pause before the next read of the split. By default only an empty page is followed by one, of a second."""
+    """The pause before the next read of the split. By default, the source pauses only after an empty page, for one second."""
 
 
 class CursorSource:
@@ -32,9 +32,9 @@ class CursorSource:
             tickets, token = helpdesk.list(cursor, limit)
             return Page(tickets, token)
 
-    The cursor is empty at first. Each value counts exactly once if reading from a cursor again returns what follows it.
-    `splits` names up to 1,000 parts with cursors of their own, or is a function that returns the names. Each subtask reads its
-    splits in a thread of its own. With `discovery_interval` the source looks for new splits, and never ends."""
+    The cursor is empty at first. Each value counts exactly once if reading from a cursor again returns what follows it. `splits`
+    names up to 1,000 parts with cursors of their own, or is a function that returns the names. Each subtask reads its splits in a
+    separate thread. With `discovery_interval` the source looks for new splits, and never ends."""
 
     on_nodes = needs_checkpoints = has_state = True
 

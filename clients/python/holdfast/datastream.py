@@ -40,9 +40,9 @@ from .windowedstream import WindowAssigner, WindowedStream, count_windows
 class DataStream:
     """A stream of values.
 
-    Functions on a stream without keys may run some records ahead of the operators after them, so they must not have side
-    effects. An operator finds its state again by its `uid`. The default is the name of the function, so give a `uid` to
-    every operator that has state: a new job is refused where several of them have the same name."""
+    Functions on a stream without keys may run some records ahead of the operators after them, so they must not have side effects.
+    An operator finds its state again by its `uid`. The default is the name of the function, so give a `uid` to every operator
+    that has state: a new job is refused if several such operators have the same name."""
 
     def __init__(self, env: Graph, node: Node, inputs: list[Input] | None = None) -> None:
         self._env, self._node = env, node
@@ -102,8 +102,8 @@ class DataStream:
     def returns(self, type: Any) -> DataStream:
         """Declares the type of the values. Between subtasks they are then encoded like state of that type. Without a declared
         type they are pickled, so every process must have the program's classes under the same names."""
-        self._operator("type").type = self._inputs[0].node.type = type  # the same, but for a source on the nodes
-        Typed(self._node.uid, type)  # refuses a type whose values could not be kept
+        self._operator("type").type = self._inputs[0].node.type = type  # the same node, except for a source on the nodes
+        Typed(self._node.uid, type)  # rejects a type whose values cannot be stored
         return self
 
     def assign_timestamps_and_watermarks(self, watermark_strategy: WatermarkStrategy) -> DataStream:
@@ -119,14 +119,16 @@ class DataStream:
                 )
             source = given.node
         if source.watermarks is not None:
-            raise JobProgramError(f"the source {source.uid!r} has a watermark strategy already")
+            raise JobProgramError(f"the source {source.uid!r} already has a watermark strategy")
         watermark_strategy.proto()  # refuses what cannot be
         source.watermarks, node.assigner = watermark_strategy, watermark_strategy.timestamp_assigner
         return self
 
     def _operator(self, what: str) -> Node:
         if not self._own:
-            raise JobProgramError(f"the {what} belongs to an operator: set it right after that one, or after the next function")
+            raise JobProgramError(
+                f"the {what} belongs to an operator: set it right after that operator, or after the next function"
+            )
         return self._node
 
     def map(self, function: Any, uid: str = "") -> DataStream:
@@ -221,9 +223,9 @@ class DataStream:
         """Gives each value to a function in another program, in any language, and returns the stream of its results. The other
         program attaches its function by the uid (`env.attach`, in Go `env.Attach`). The job waits until it has.
 
-        `takes` and `gives` are the types of the values: str, bytes, int, float, bool and protobuf messages; everything else is
-        JSON, which `dict` stands for. `states` are the keyed states of the function, which stay when another version of its
-        program takes its place; with `timers` it may have those, too. If the keys of a stream come from a function, say their
+        `takes` and `gives` are the types of the values: str, bytes, int, float, bool or a protobuf message. Everything else is
+        JSON, for which you can pass `dict`. `states` are the function's keyed states, which are kept when a new version of its
+        program takes over. With `timers`, the function may also set timers. If the stream's keys come from a function, give their
         `key_type`."""
         node, back = leave(self._env, self._inputs, uid, takes, gives, states, key_type, timers)
         return _Returned(operate(self._env, "Map", _same, f"{uid}-output", [back]), node)
@@ -233,7 +235,7 @@ class DataStream:
         return DataStream(self._env, self._node, [given for stream in (self, *streams) for given in stream._without_keys()])
 
     def connect(self, other: DataStream) -> ConnectedStreams:
-        """Lets one function take the values of two streams, each by a method of its own."""
+        """Connects two streams, so that one function processes both, with a separate method for each."""
         return ConnectedStreams(self._env, self, other)
 
     def window_all(self, window_assigner: WindowAssigner) -> WindowedStream[DataStream]:
@@ -250,7 +252,7 @@ class DataStream:
         return WindowedStream(lambda operator, uid: keyed.process(operator, uid).set_parallelism(1), windows, False, self._type())
 
     def _type(self) -> Any:
-        """The type of the values, where the program says it."""
+        """Returns the type of the values, if the program has declared it."""
         found = [given.tag.type if given.tag else given.node.type or given.node.row_type for given in self._inputs]
         return found[0] if all(type_ == found[0] for type_ in found) else None
 
@@ -315,8 +317,8 @@ class DataStream:
         return (self._final_rows(node, serializer) if waits else self)._sink(node, make)
 
     def _final_rows(self, sink: Node, serializer: Callable[[Any], Any] | None) -> DataStream:
-        """Lets provisional values wait for a sink that appends. They wait as rows: those can always be stored, and mean the same
-        to the next version of the program."""
+        """Makes provisional values wait before a sink that appends. They wait as rows, because rows can always be stored, and
+        mean the same to the next version of the program."""
 
         def row_of(value: Any) -> SerializedRow:
             return sink.sink.row(value if serializer is None else serializer(value))  # type: ignore[no-any-return]
@@ -335,8 +337,9 @@ class DataStream:
 
             alerts.sink_committed(lambda batch: post(url, json=batch.values, headers={"Idempotency-Key": batch.id}))
 
-        A batch comes again until the function returns within `timeout` (10 minutes), and may come again after a crash, always
-        with the same id and values. Values wait in the cluster as pickles, so a new version must still have their classes."""
+        A batch is redelivered until the function returns within `timeout` (10 minutes), and may be redelivered after a crash,
+        always with the same id and values. Values wait in the cluster as pickles, so a new version must still have their classes.
+        """
         return self.sink_to(CommittedSink(uid, function, timeout), uid=uid)
 
     def _sink(self, node: Node, make: Callable[[Task], Any]) -> DataStreamSink:
@@ -368,7 +371,7 @@ class KeyedStream(DataStream):
         selector = getattr(selector, "get_key", selector)  # PyFlink's KeySelector
         if not callable(selector):
             raise JobProgramError("key_by needs a function")
-        known = isinstance(selector, type) and selector in SCALARS  # of a function it is known once there is a key
+        known = isinstance(selector, type) and selector in SCALARS  # a function's key type is known only at its first key
         more: dict[str, Any] = {"selector": selector, "key_type": SCALARS[selector].name if known else ""}  # type: ignore[index]
         more |= {"key_class": None} if key_type is None else {"key_class": key_type, "key_type": declared_type(key_type)}
         inputs = [replace(given, partitioning=partitioning, partitioner=None, **more) for given in stream._inputs]
@@ -384,8 +387,8 @@ class KeyedStream(DataStream):
         downstream is kept by the topic's partitions, so their number must not change.
 
         The job needs checkpoints. In the mode EXACTLY_ONCE records pass when a checkpoint completes, each of them once. In the
-        mode AT_LEAST_ONCE they pass at once, and some come twice after a failure. The part behind the topic has the parallelism
-        of the operator that follows."""
+        mode AT_LEAST_ONCE they pass at once, and some come twice after a failure. The part after the topic has the parallelism of
+        the operator that follows."""
         reads = through(self._env, self._inputs[0], self._without_keys(), topic)
         given: Any = self._inputs[0]
         return DataStream(self._env, reads).key_by_co_partitioned(given.selector, given.key_class)
@@ -414,19 +417,19 @@ class KeyedStream(DataStream):
         return self.reduce(of_field("sum", position_to_sum), uid=uid)
 
     def min(self, position_to_min: Position = 0, uid: str = "") -> DataStream:
-        """As `sum`, with the least value of the field so far."""
+        """Like `sum`, with the smallest value of the field so far."""
         return self.reduce(of_field("min", position_to_min), uid=uid)
 
     def max(self, position_to_max: Position = 0, uid: str = "") -> DataStream:
-        """As `sum`, with the greatest value of the field so far."""
+        """Like `sum`, with the greatest value of the field so far."""
         return self.reduce(of_field("max", position_to_max), uid=uid)
 
     def min_by(self, position_to_min_by: Position = 0, uid: str = "") -> DataStream:
-        """For each value, emits the whole value of its key that has the least field so far. Among equal ones the first wins."""
+        """For each value, emits its key's value with the smallest field so far. Among equal values the first wins."""
         return self.reduce(by_field("min_by", position_to_min_by), uid=uid)
 
     def max_by(self, position_to_max_by: Position = 0, uid: str = "") -> DataStream:
-        """As `min_by`, with the value whose field is the greatest so far."""
+        """Like `min_by`, with the value whose field is the greatest so far."""
         return self.reduce(by_field("max_by", position_to_max_by), uid=uid)
 
     def window(self, window_assigner: WindowAssigner) -> WindowedStream[DataStream]:
@@ -465,9 +468,10 @@ class KeyedStream(DataStream):
         Whenever the job starts or restarts, values wait until the table has been read to its end. The source of the table starts
         at the earliest offset, unless it is told otherwise.
 
-        The function gets the value and the row, and returns one value or yields any number. With how="left" a value without a row
-        comes with None. It is the newest row, or with `as_of` the one of the time of the value; then `late_output` gets values
-        that are behind the watermark. `row_type` is the type of the rows, as of a state."""
+        The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
+        row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.
+        With `as_of`, `late_output` gets the values that are behind the watermark. `row_type` is the type of the rows, as for a
+        state."""
         selector, declared = table._inputs[0].selector if isinstance(table, KeyedStream) else None, table._type()
         row_type = row_type or changed_type(declared) or (declared if selector and has_fields(declared) else None)
         join = replace(join_of(function, how, (self._type(), row_type), late_output), table_key=selector)
@@ -488,7 +492,7 @@ class KeyedStream(DataStream):
 
 
 class _Returned(DataStream):
-    """What another program has emitted. Its parallelism is that of the operator there."""
+    """The stream of another program's results. Its parallelism is the parallelism of that program's operator."""
 
     def __init__(self, taken: DataStream, there: Node) -> None:
         super().__init__(taken._env, taken._node)
@@ -508,7 +512,7 @@ def _same(value: Any) -> Any:
 
 
 def _none(value: Any) -> str:
-    """The key of everything that needs none."""
+    """The constant key for operators that need no real key."""
     return ""
 
 
@@ -577,7 +581,7 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
         operator, opened = task.operator(node.uid, node.keyed(), function, node.key_class(), node.flow)
         has_effects = operator.keyed or operator.operator_states or given.argument or hasattr(opened, "snapshot_state")
         if not operator.states and not given.argument and given.selector is arrived and is_async(method(kind, opened)):
-            has_effects = kind == "Process"  # which may ask for the key
+            has_effects = kind == "Process"  # a process function may ask for the key
         if behind is None and (not has_effects or isinstance(opened, AsyncMap)):
             return columns(kind, operator, opened, node.connect(task, None), node.sides(task, None))
         shares = node.shares_results(task)

@@ -1,4 +1,4 @@
-"""Where records go that fail (docs/failed-records.md)."""
+"""The destinations of records that fail (docs/failed-records.md)."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from .kafkareader import OUT_OF_RANGE
 from .origins import Place
 from .sinks import Output
 
-AGAIN_RECORDS, AGAIN_WITHIN = 512, 10.0  # how many are read again at a time, and how long that may take, in s
+AGAIN_RECORDS, AGAIN_WITHIN = 512, 10.0  # records that are read again at a time, and the timeout in seconds
 Letters = Mapping[str, tuple[str, Any]]
 """The uids and sinks of the dead letters of a chain, by the uids of the sources."""
 
 
 class Again:
-    """Reads records of a source again, because what came from one of them failed in another subtask. Mostly there are more such
-    close to it."""
+    """Reads a record from its source again, after a value derived from it has failed in another subtask. Other failed records are
+    usually close by."""
 
     def __init__(self, source: Any) -> None:
         self._source, self._records = source, {}  # type: ignore[var-annotated]
         self._consumer: Any = None
 
     def record(self, place: Place) -> Any:
-        """None if it is not there any more."""
+        """Returns a record, or None if the source does not have it any more."""
         name = place.topic, place.partition, place.offset
         if name not in self._records:
             self._records = {(record.topic(), record.partition(), record.offset()): record for record in self._read(place)}
@@ -64,7 +64,7 @@ class DeadLetters:
     def __init__(
         self, letters: Letters, sources: Mapping[str, Any], job: str, for_replay: Mapping[str, str] | None = None
     ) -> None:
-        """`for_replay` has further headers, which rows do not need."""
+        """`for_replay` holds additional headers, which rows do not need."""
         made = {uid: sink.output(uid, lambda letter: letter) for uid, sink in letters.values()}
         self._of = {source: made[uid] for source, (uid, _) in letters.items()}
         self.outputs: list[Output] = list(made.values())
@@ -74,7 +74,8 @@ class DeadLetters:
         self._for_replay = {name: value for name, value in (for_replay or {}).items() if value}
 
     def put(self, record: Any, why: Failed) -> None:
-        """Of what failed in another subtask than that of the source it is the record of the source."""
+        """Writes a dead letter. If the value failed in a different subtask than its source, the letter holds the source's record.
+        """
         output = self.outputs[0]
         if isinstance(record, Moved):
             place, moved = record.place, record
@@ -82,7 +83,7 @@ class DeadLetters:
             record = moved.record
             if record is None and place and place.source in self._again:
                 record = self._again[place.source].record(place)
-            record = moved if record is None else record  # nobody has the record of the source any more
+            record = moved if record is None else record  # the source's record is gone
         if output in self._of_rows:
             output.put(dead_letter_row(record, why, self._job))
         else:

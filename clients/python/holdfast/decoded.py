@@ -1,4 +1,4 @@
-"""Values of state that are read again and again, kept decoded beside their bytes."""
+"""A cache of decoded state values that are read repeatedly."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ import msgspec
 from .copies import shallow_copier
 from .exactjson import EXACT, MARK, decode, encode
 
-MOST_VALUES = 2048  # of one state; then all are forgotten
+MOST_VALUES = 2048  # for each state; at this limit the cache is cleared
 MOST_BYTES = 2048  # of a value that is kept
 
 
 class Decoded:
-    """Gives the values of one state. Each reader gets a value of its own, since it may change it.
+    """Decodes the values of one state. Each reader gets its own copy, since it may change the value.
 
     A value without mutable parts is decoded when it is read for the second time, and copied from then on. Any other value is
-    decoded each time, which is the quickest way to copy it. Values are found by their bytes, so nothing here has to be told of
-    an update, of an undo, or of a key that leaves the working copy."""
+    decoded each time, which is the quickest way to copy it. Values are found by their bytes, so updates, undos and evictions from
+    the working copy never make the cache stale."""
 
     __slots__ = ("_give", "_untyped", "makers")
 
@@ -30,8 +30,8 @@ class Decoded:
         self.makers: dict[bytes, Callable[[], Any] | None] = {}  # None: it was read once
 
     def holder(self, hold: Callable[[Any], bytes], most: int, keeps: bool) -> Callable[[Any], bytes]:
-        """Returns what does the work of `hold` for a state without a type. A dict of numbers and texts with at most `most` bytes,
-        which is what most records are, goes straight to the encoder. With `keeps` it also stays decoded for its next reader."""
+        """Returns a faster `hold` for a state without a type. Most records are dicts of numbers and strings, and such a dict goes
+        straight to the encoder if its size is within `most` bytes. With `keeps`, it also stays cached for its next reader."""
         makers, most = self.makers, min(most, MOST_BYTES) if keeps else most
 
         def hold_flat(value: Any) -> bytes:
@@ -55,7 +55,7 @@ class Decoded:
         return hold_flat
 
     def give_all(self, cells: list[bytes]) -> list[Any]:
-        """Gives the elements of a list. Many lists are read only once, so the first reading notes only its first element."""
+        """Decodes the elements of a list. Many lists are read only once, so the first read remembers only the first element."""
         if not self._untyped or cells[0] in self.makers:
             return list(map(self.give, cells))
         try:

@@ -17,8 +17,8 @@ from .timers import TimeDomain, Timer
 class EventTimeTimer:
     """Declares a timer for `@stateful`: one for each key, which fires once the watermark has reached its time.
 
-    Then `function` is called with the key, and what it names of the states and `timestamp`, the time of the timer. It may yield
-    values, as with flat_map:
+    When the timer fires, `function` is called with the key. It also gets the states that its parameters name, and `timestamp`,
+    the time of the timer, if it names that. It may yield values, as with flat_map:
 
         def remind(number, order):
             yield f"{number} is not paid: {order.value()}"
@@ -44,11 +44,11 @@ class EventTimeTimer:
         return Timer(self.domain, self.name, context._operator.time, held)
 
     def named(self, states: Iterable[str]) -> list[str]:
-        """The arguments of the function after the key, which are given by their names."""
+        """Returns the names of the function's parameters after the key, which are passed as keywords."""
         known = dict.fromkeys(("timestamp", *states))
         try:
             _, *parameters = inspect.signature(self.function).parameters.values()
-        except ValueError:  # it takes nothing, or is written in C
+        except ValueError:  # it has no parameters, or is written in C
             parameters = []
         every = any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters)
         wanted = list(known) if every else [parameter.name for parameter in parameters if parameter.name in known]
@@ -78,12 +78,12 @@ class Stateful(Function):
         self.map = self.filter = self.flat_map = _with_defaults(self._function, self._opened)
 
     def __call__(self, value: Any, **states: Any) -> Any:
-        """The function itself, for tests of it."""
+        """Calls the plain function, for unit tests."""
         return self._function(value, **states)
 
 
 class Timed(Stateful):
-    """The same with timers."""
+    """A plain function with keyed state and timers."""
 
     def __init__(
         self, function: Callable[..., Any], states: dict[str, StateDescriptor], timers: dict[str, EventTimeTimer]
@@ -100,7 +100,9 @@ class Timed(Stateful):
         self._by_name = {timer.name: self._opened[name] for name, timer in self._timers.items()}
 
     def _take_timer(self, timestamp: int, name: str) -> bool:
-        """Notes that a timer is no longer set, which holds even if its function fails. False: an earlier version has set it."""
+        """Notes that a timer is not set any more, even if its function fails. Returns False for a timer that an earlier version
+        of the program has set.
+        """
         timer = self._by_name.get(name)
         if timer is None or timer.timestamp() != timestamp:
             return False
@@ -115,7 +117,7 @@ class Timed(Stateful):
 
 
 def _with_defaults(function: Callable[..., Any], values: dict[str, Any]) -> Callable[..., Any]:
-    """The function with values for all arguments but the first. As its defaults they cost nothing in a call."""
+    """Returns the function with all arguments but the first bound as defaults, which cost nothing in a call."""
     if isinstance(function, types.FunctionType):
         code = function.__code__
         names = code.co_varnames[1 : code.co_argcount]

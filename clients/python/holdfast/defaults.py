@@ -16,7 +16,7 @@ from .typewalk import hints_of, simple_types
 
 
 def set_defaults(values: list[Any]) -> None:
-    """Gives the dataclasses among some values, however deep, all their fields."""
+    """Sets the missing default fields of all dataclasses in the values, at any depth."""
     kinds: set[Any] = set(map(type, values))
     for kind in kinds - ATOMS:
         some = values if len(kinds) == 1 else [value for value in values if type(value) is kind]
@@ -48,7 +48,8 @@ def has_class_defaults(info: Any, seen: set[int] | None = None) -> bool:
 
 @lru_cache(1024)
 def _fields_of(kind: Any) -> tuple[dict[str, Any], list[str]]:
-    """Returns the defaults that objects of a class may leave to it, and its fields that may hold more than a number or a text."""
+    """Returns the defaults that instances may leave to their class, and the fields that may hold more than a number or a string.
+    """
     fields = dataclasses.fields(kind) if dataclasses.is_dataclass(kind) else ()
     names = [field.name for field in fields] or list(getattr(kind, "__struct_fields__", ()))
     hints = hints_of(kind)[0] if names else {}

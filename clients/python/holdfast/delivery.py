@@ -21,13 +21,13 @@ from .session import LOG_EVERY
 
 DELIVER, HEALTH = "/holdfast.simple.v1.DeliveryService/Deliver", "/grpc.health.v1.Health/Check"
 PAUSE = 0.25  # s between two streams
-CHECK_EVERY, SILENCE = 3.0, 10.0  # s between two health checks, and until a node that answers none is left
+CHECK_EVERY, SILENCE = 3.0, 10.0  # seconds between health checks, and until a silent node is left
 
 log = logging.getLogger("holdfast")
 
 
 class Delivery(threading.Thread):
-    """Keeps a stream open at one node after the other, until `stop`. The sink's function runs in this thread."""
+    """Keeps a stream open, trying each node in turn, until `stop` is called. The sink's function runs in this thread."""
 
     def __init__(self, nodes: Nodes, job_name: str, sink: CommittedSink, process: str) -> None:
         super().__init__(name="holdfast-delivery", daemon=True)
@@ -51,7 +51,7 @@ class Delivery(threading.Thread):
                         self._serve(channel, waiter)
                 except grpc.RpcError as error:
                     why = Details(error).message
-                except (OSError, JobProgramError) as error:  # files of TLS, while they are rotated
+                except (OSError, JobProgramError) as error:  # TLS files that are being rotated
                     why = str(error)
                 if self._stopped.wait(PAUSE):
                     return

@@ -18,7 +18,7 @@ from .workingcopy import Elements, Entries, Table, Values, WorkingCopy
 
 
 def check_call(name: str, function: Callable[..., Any], *args: str, **named: Any) -> None:
-    """Refuses a function that cannot be called as it will be, before there are records."""
+    """Rejects a function whose signature does not fit the way it will be called, before any record arrives."""
     try:
         signature = inspect.signature(function)
     except (TypeError, ValueError):  # some functions written in C have none
@@ -35,19 +35,19 @@ class StateDescriptor:
 
     `type` is int (64 bits), float, str, bytes, bool, a class of protobuf messages, or any other type whose values can be kept: a
     dataclass, a model of pydantic, `dict[int, list[Decimal]]` and so on (docs/state.md). With dict or list, or without one, the
-    values are what they are given as.
+    values keep the types that they are given with.
 
-    When the type changes: `renamed` has the names that fields and classes had before, by today's. `type_version` is the program's
-    own version number of the type, and `migrate` makes today's values of older ones; its parameter is annotated with the type
-    that they had:
+    When the type changes, `renamed` maps the current names of fields and classes to their former names. `type_version` is the
+    program's own version number of the type, and `migrate` converts older values to the current type. Its parameter is annotated
+    with the old type:
 
         def in_euros(cents: int) -> float:
             return cents / 100
 
         ValueStateDescriptor("total", float, type_version=1, migrate=in_euros)
 
-    `migrate={0: from_first, 1: from_second}` names a function for each older version. Keep them as long as there may be such
-    values: each is converted when it is read, and written again when it changes."""
+    `migrate={0: from_first, 1: from_second}` names a function for each older version. Keep them as long as old values may exist.
+    Each old value is converted when it is read, and written again when it changes."""
 
     name: str
     type: Any = None
@@ -82,7 +82,7 @@ class StateDescriptor:
         return Values(self.codec(), self.ttl is not None)
 
     def open(self, table: Table, copy: WorkingCopy) -> Any:
-        """What a function gets for the state."""
+        """Returns the state object that a function uses."""
         raise NotImplementedError
 
 
@@ -100,8 +100,8 @@ class ValueStateDescriptor(StateDescriptor):
         return HeldValueState(table, copy, self.ttl, default)
 
     def _default(self, codec: Codec) -> tuple[bool, Callable[[], Any]]:
-        """Whether all keys may have the same default, and what makes one for a key. What a program can change is no default for
-        several keys."""
+        """Returns whether all keys can share one default, and a function that creates the default for a key. A mutable default
+        cannot be shared."""
         default = self.default
         if callable(default):
             check_call(f"state {self.name!r}: default=", default)

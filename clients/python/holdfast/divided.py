@@ -1,4 +1,4 @@
-"""Large lists and maps, which a node keeps by entry: what a program needs is read when it asks (docs/protocol.md, 5.13)."""
+"""Large lists and maps, which a node stores entry by entry. Their parts are read on demand (docs/protocol.md, 5.13)."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ _LENGTH = struct.Struct("<I")
 
 
 class Entry(Protocol):
-    """What a working copy has of a key."""
+    """The working copy's entry for a key."""
 
     generation: int
     change: Any
 
 
 class Table(Protocol):
-    """What a working copy has of a state."""
+    """The working copy's table for a state."""
 
     generation: int
     kind: Any
@@ -29,7 +29,7 @@ class Table(Protocol):
 
 
 class Pages:
-    """What a node has of one list or map."""
+    """The part of one list or map that a node stores."""
 
     __slots__ = ("table", "entry", "ask")
 
@@ -48,13 +48,13 @@ class Pages:
                 return
 
     def changed(self) -> Any:
-        """What changed since the newest flush, or None."""
+        """Returns the changes since the newest flush, or None."""
         entry = self.entry
         return entry.change[1] if entry.generation == self.table.generation else None
 
 
 class DividedList(list[Any]):
-    """A list of which nothing was read yet. What is added to it is in the change of its entry alone."""
+    """A list that has not been read yet. Added elements exist only in the pending change of its entry."""
 
     def __init__(self, pages: Pages) -> None:
         super().__init__()
@@ -67,7 +67,7 @@ class DividedList(list[Any]):
         pass
 
     def whole(self, now: int) -> list[Any]:
-        """All of it, as a list that is small has it."""
+        """Reads the whole list, and returns it in the form of a small list."""
         kind, out = self.pages.table.kind, []
         for page in self.pages.read():
             out += kind.parts(page)
@@ -103,7 +103,7 @@ class DividedMap(dict[bytes, Any]):
         self.absent.add(key)
 
     def pop(self, key: bytes, default: Any = None) -> Any:
-        """Forgets what is known of a key."""
+        """Forgets the cached entry for a key."""
         self.absent.discard(key)
         return super().pop(key, default)
 
@@ -119,17 +119,17 @@ class DividedMap(dict[bytes, Any]):
         return cell
 
     def cells(self) -> Iterator[tuple[bytes, Any]]:
-        """The entries as they are now, in the order of their keys. A page is read when its turn comes, and is not kept."""
+        """Iterates over the current entries in key order. Each page is fetched when it is reached, and is not cached."""
         own, hidden, kind = sorted(self.items(), key=itemgetter(0)), self.absent | self.keys(), self.pages.table.kind
         stored = (cell for page in self.pages.read() for cell in kind.parts(page).items() if cell[0] not in hidden)
         return heapq.merge(own, stored, key=itemgetter(0))
 
     def unchanged(self, key: bytes, cell: Any) -> bool:
-        """Whether an entry that `cells` has named is there still."""
+        """Reports whether an entry that `cells` has returned still exists."""
         return key not in self.absent and super().get(key, cell) == cell
 
     def whole(self) -> dict[bytes, Any]:
-        """All of it, as a dict that is small has it."""
+        """Reads the whole map, and returns it in the form of a small map."""
         out: dict[bytes, Any] = {}
         for page in self.pages.read():
             out.update(self.pages.table.kind.parts(page))

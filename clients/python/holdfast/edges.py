@@ -1,4 +1,4 @@
-"""What a chain emits for other subtasks (docs/protocol.md, 14.3)."""
+"""A chain's output for other subtasks (docs/protocol.md, 14.3)."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from .stamps import Label, Withdrawal
 from .task import Task
 from .workingcopy import Missing
 
-WIDEST = 4  # bytes that a character takes, at most
-BY_KEY = -1  # in the place of a subtask
+WIDEST = 4  # the maximum size of a character in bytes
+BY_KEY = -1  # used instead of a subtask index
 WITHDRAWALS = 2048  # in a batch
 
 
 class EdgeOutput(Output):
-    """Records of one edge, as columns on their way to the host: keys and values as they are held."""
+    """Buffers the records of one edge as columns for the host. Keys and values are in their held form."""
 
     def __init__(self, edge: pb.EdgeId, codec: Crossing, keys: Keys | None, origins: Origins, stamped: bool = False) -> None:
         self._edge, self._codec, self._keys_of, self._origins, self._stamped = edge, codec, keys, origins, stamped
@@ -37,7 +37,7 @@ class EdgeOutput(Output):
         self._keys: list[Any] = []
         self._targets: list[int] = []
         self._came = Came([], [], [])
-        self._ends: list[int] = []  # of batches that are complete
+        self._ends: list[int] = []  # the ends of the complete batches
         self._bytes = 0  # of the newest
 
     def __len__(self) -> int:
@@ -49,11 +49,11 @@ class EdgeOutput(Output):
         published.moves = True
 
     def add(self, values: Sequence[Any], keys: Sequence[Any], targets: Sequence[int], size: int, came: Came) -> None:
-        """Emits records that have as many bytes together."""
+        """Emits records, given their total size in bytes."""
         if self.rows and self._bytes + size > self._published.room:
             self._ends.append(len(self.rows))
             self._bytes = 0
-            self._inbox.put(None, "batch")  # it leaves after the record in hand, which may fail still
+            self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail
         self.rows += values
         self._keys += keys
         self._targets += targets
@@ -65,12 +65,12 @@ class EdgeOutput(Output):
         if length < len(self.rows):
             if self._ends and self._ends[-1] > length:
                 self._ends = [end for end in self._ends if end <= length]
-                self._bytes = BATCH_BYTES  # or less: the next record begins a batch
+                self._bytes = BATCH_BYTES  # possibly less, but the next record starts a new batch
             for column in (self.rows, self._keys, self._targets, *self._came):
                 del column[length:]
 
     def send(self) -> None:
-        """Sends what was emitted since the last call."""
+        """Sends the records that were emitted since the last call."""
         if self.rows:
             batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends, len(self.rows)]) if start < end]
             self._clear()
@@ -91,7 +91,7 @@ class EdgeOutput(Output):
 
 
 class EdgeWithdrawals(Output):
-    """The withdrawals of one edge. They leave after its values, in batches of their own."""
+    """The withdrawals of one edge. They are sent after the edge's values, in separate batches."""
 
     def __init__(self, edge: pb.EdgeId, origins: Origins, by_origin: bool) -> None:
         self._edge, self._origins, self._by_origin = edge, origins, by_origin
@@ -124,7 +124,9 @@ class EdgeWithdrawals(Output):
 
 
 class EdgeStage(Stage):
-    """Where values leave for another operator. Batches stay batches: what a record adds is known before the second step."""
+    """The stage at which values leave for another subtask. It handles whole batches, because a record's output is known before
+    the second step.
+    """
 
     keyed_by_origin = False
 
@@ -144,7 +146,7 @@ class EdgeStage(Stage):
             task.withdrawals.add(edge.from_uid, withdrawals.add)
         self.limits = task.published.limits
         self.targets: Sequence[int] = ()
-        self._ends: list[int] = [0]  # the bytes of all values up to each one
+        self._ends: list[int] = [0]  # the cumulative size of the values
 
     def collect(self, values: list[Any], records: Sequence[int]) -> None:
         task, targets, keys = self.task, [], []  # type: ignore[var-annotated]
@@ -183,12 +185,12 @@ class EdgeStage(Stage):
         return []
 
     def reach(self, start: int, stop: int) -> int:
-        """The records that make one batch, and at least one."""
+        """Returns the end of the records that fill one batch. It includes at least one record."""
         last = self._fit(bisect_left(self.records, start))
         return stop if last >= len(self.records) else min(max(self.records[last], start + 1), stop)
 
     def _fit(self, first: int) -> int:
-        """The end of the values that make one batch with the first one."""
+        """Returns the end index of the values that fit into one batch with the first value."""
         return max(bisect_right(self._ends, self._ends[first] + self.task.published.room) - 1, first + 1)
 
     def run(self, start: int, stop: int, inbox: Any) -> int:
@@ -219,7 +221,7 @@ class EdgeStage(Stage):
             blame(error, uid)
             raise
 
-    # Each for all values of a batch, which may fail for one, and for one
+    # Each has a version for all values of a batch, which may fail on one of them, and a version for a single value
 
     def _all_keys(self, values: list[Any]) -> list[Any]:
         keys = self.operator.keys.select(self.selector, values)  # type: ignore[arg-type]
@@ -270,7 +272,9 @@ class EdgeStage(Stage):
 
 
 class OriginStage(EdgeStage):
-    """Where values leave for `final()`. Provisional ones go by their origin, and the others keep their order."""
+    """The stage at which values leave for `final()`. Provisional values are partitioned by their origin, and the others keep
+    their order.
+    """
 
     keyed_by_origin = True
 
@@ -295,5 +299,5 @@ class OriginStage(EdgeStage):
 
 
 def _sizes(held: Sequence[Any]) -> list[int]:
-    """The bytes of what is held, about: a character counts for one."""
+    """Returns the approximate sizes of held values, counting each character as one byte."""
     return list(map(len, held)) if held and type(held[0]) in (str, bytes) else [8] * len(held)

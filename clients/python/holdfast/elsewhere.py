@@ -1,4 +1,4 @@
-"""An operator that another program runs, as the program of the job sees it."""
+"""An operator that another program runs, as the job's own program sees it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def leave(
     env: Graph, inputs: Iterable[Input], uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor], key_type: Any,
     timers: bool,
 ) -> tuple[Node, Input]:
-    """Adds the operator, and returns it with what an operator has to take that goes on with its values."""
+    """Adds the operator. Returns it, together with the input for the operator that continues with its values."""
     there, back = Abroad(uid, takes), Abroad(uid, gives)
     types = job.Elsewhere(input_type=there.name, output_type=back.name)
     spec = job.Operator(elsewhere=types, states=[*(state.proto() for state in states), *(timer_states() if timers else ())])
@@ -35,7 +35,7 @@ def _keyed(uid: str, given: Input, key_type: Any) -> Input:
     """Makes keys that the other program can read."""
     type_ = key_type or TYPES.get(given.key_type)
     if type_ is None:
-        what = "which has to know the type of the keys: say key_type=str, or what they are"
+        what = "which needs the type of the keys: pass key_type=, such as key_type=str"
         raise JobProgramError(f"operator {uid!r} runs in another program, {what}")
     selector: Any = given.selector
     return replace(given, selector=settled(selector, type_), key_class=None, key_type=SCALARS[type_].name)

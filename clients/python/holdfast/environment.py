@@ -1,4 +1,4 @@
-"""Where a job is built and executed."""
+"""The environment in which a job is built and executed."""
 
 from __future__ import annotations
 
@@ -40,16 +40,17 @@ log = logging.getLogger("holdfast")
 
 
 class StreamExecutionEnvironment(Settings):
-    """Where a job is built and executed. Use it from one thread; only `stop` is for others.
+    """The environment in which a job is built and executed. Use it from one thread. Other threads may only call `stop`.
 
-    `addresses` are those of nodes, as host:port. Without any, HOLDFAST_ADDRESS counts (comma separated), then the current
-    local cluster of this machine (`holdfast cluster start`), then 127.0.0.1:7070.
+    `addresses` are the nodes' addresses, as host:port. Without any, it uses HOLDFAST_ADDRESS (comma-separated), or else the
+    current local cluster of this machine (`holdfast cluster start`), or else 127.0.0.1:7070.
 
-    It also reads HOLDFAST_SUBMISSION_ID, HOLDFAST_PROCESS_ID, HOLDFAST_PARALLELISM, HOLDFAST_TASK_SLOTS, HOLDFAST_JOB_NAME
-    and the HOLDFAST_TLS_ variables. HOLDFAST_RELEASE names the version of the program, which is a hash of its source files by
-    default: another one takes over the job. HOLDFAST_READY_FILE and HOLDFAST_READY_ADDRESS answer readiness probes.
+    It also reads HOLDFAST_SUBMISSION_ID, HOLDFAST_PROCESS_ID, HOLDFAST_PARALLELISM, HOLDFAST_TASK_SLOTS, HOLDFAST_JOB_NAME and
+    the HOLDFAST_TLS_ variables. HOLDFAST_RELEASE names the version of the program, which is a hash of its source files by
+    default. A program with a different release takes over the job. HOLDFAST_READY_FILE and HOLDFAST_READY_ADDRESS answer
+    readiness probes.
 
-    Settings that the program does not make come from the file that HOLDFAST_CONFIG names and from variables such as
+    Settings that the program does not set come from the file that HOLDFAST_CONFIG names and from variables such as
     HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL (docs/configuration.md)."""
 
     def __init__(self, *addresses: str) -> None:
@@ -91,7 +92,9 @@ class StreamExecutionEnvironment(Settings):
         `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source.
         The default is "source"; a further source with a format is named after its first topic or path."""
         if isinstance(source, (str, os.PathLike, list)):
-            raise JobProgramError(f"{source!r:.100} is no source: use FileSource(path, format), KafkaSource or from_collection")
+            raise JobProgramError(
+                f"{source!r:.100} is not a source: use FileSource(path, format), KafkaSource or from_collection"
+            )
         if isinstance(deserializer, WatermarkStrategy):
             raise JobProgramError("from_source takes no watermarks: call assign_timestamps_and_watermarks after it")
         uid = uid or ("source" if self.free_uid("source") == "source" else further_uid(source))
@@ -101,7 +104,7 @@ class StreamExecutionEnvironment(Settings):
         if not is_on_nodes(node):
             return DataStream(self, node)
         taker = take_records(self, node)
-        stream = DataStream(self, node)  # what the program says of its operator is said of the source
+        stream = DataStream(self, node)  # settings on the stream apply to the source
         stream._inputs = [Input(taker)]
         return stream
 
@@ -115,7 +118,7 @@ class StreamExecutionEnvironment(Settings):
         return node
 
     def free_uid(self, uid: str) -> str:
-        """A uid that no operator has."""
+        """Returns a uid that no operator uses yet."""
         taken = {node.uid for node in self._nodes}
         return next(name for name in _numbered(uid) if name not in taken)
 
@@ -124,8 +127,8 @@ class StreamExecutionEnvironment(Settings):
         self._notes.append(text)
 
     def job_spec(self, name: str, letter_sinks: bool = True) -> job.JobSpec:
-        """Checks the job and makes its specification. Programs with the same specification are the same job. A test
-        keeps dead letters itself, and so has no `letter_sinks`."""
+        """Checks the job and builds its specification. Programs with the same specification are the same job. A test keeps dead
+        letters itself, and so has no `letter_sinks`."""
         for what, number, least in (
             ("parallelism", self._parallelism, 1), ("max parallelism", self._max_parallelism, 0), ("task slots", self._slots, 0)
         ):
@@ -153,7 +156,7 @@ class StreamExecutionEnvironment(Settings):
         return spec
 
     def _settle_finals(self) -> None:
-        """Gives the operators that were added for a sink what the program has said of that sink."""
+        """Copies the program's settings for a sink to the operators that were added for that sink."""
         for node in self._nodes:
             if isinstance(node.function, Final):
                 node.max_parallelism = node.max_parallelism or _key_groups(node.inputs[0].node)
@@ -180,10 +183,10 @@ class StreamExecutionEnvironment(Settings):
         """Submits the job, or joins it if it is already running, and processes this process's share until the job has FINISHED.
         By then its output is in its files, tables and committed sinks. HOLDFAST_JOB_NAME overrides the name.
 
-        SIGINT and SIGTERM raise StoppedError after the current record; a second one ends the process at once. They reach the main
-        thread alone: in another one `stop` does that. Raises JobError if the job was cancelled or has failed, StatusError if a
-        node refuses it, and JobProgramError if the program can never run. Uncaught errors end the program with the exit status
-        that `exit_code` gives for them."""
+        SIGINT and SIGTERM raise StoppedError after the current record; a second one ends the process at once. Signals reach only
+        the main thread, so use `stop` if `execute` runs in another thread. Raises JobError if the job was cancelled or has
+        failed, StatusError if a node refuses it, and JobProgramError if the program can never run. Uncaught errors end the
+        program with the exit status that `exit_code` gives for them."""
         name = os.environ.get("HOLDFAST_JOB_NAME") or job_name or os.path.basename(sys.argv[0]).removesuffix(".py") or "job"
         log_to_stderr()
         while self._notes:
@@ -217,13 +220,13 @@ class StreamExecutionEnvironment(Settings):
         complete(request)
 
         def accept(accepted: job.JobSpec) -> None:
-            """Hands the sinks what the cluster has of them."""
+            """Passes each sink its specification as the cluster has stored it."""
             check_accepted(spec, accepted)
             if spec.strict_time and not accepted.strict_time:
-                raise JobProgramError("the program asks for strict time, which the nodes do not know yet: upgrade them")
+                raise JobProgramError("the program asks for strict time, which the nodes do not support yet: upgrade them")
             finals = any(isinstance(node.function, Final) and not node.function.for_sink for node in self._nodes)
             if finals and _withdraws(spec) and not _withdraws(accepted):
-                raise JobProgramError("the program uses final(), which the nodes do not know yet: upgrade them")
+                raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
             found = {operator.uid: operator.sink for operator in accepted.operators}
             for node in (*self._nodes, *letter_sinks):
                 if isinstance(node.sink, KafkaSink):
@@ -248,8 +251,8 @@ class StreamExecutionEnvironment(Settings):
             job.operator("scorer", Payment, float).map(score)
             job.execute()
 
-        Nothing of the environment counts for the job but how the cluster is reached: settings and checkpoints are those of its
-        program."""
+        The environment only says how to reach the cluster. The job's settings and checkpoints come from the program that submits
+        it."""
         return Attached(self, job_name)
 
     def stop(self) -> None:

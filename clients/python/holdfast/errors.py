@@ -1,4 +1,4 @@
-"""What can go wrong, with the reason that a node gave (docs/errors.md)."""
+"""The errors of this package, with the reasons that nodes give (docs/errors.md)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ again."""
 
 
 EXIT_INTERRUPTED = 130
-"""Exit status of a program that Ctrl-C stopped, as shells have it."""
+"""Exit status of a program that Ctrl-C stopped, by the convention of shells."""
 
 
 class HoldfastError(Exception):
@@ -42,7 +42,7 @@ class TooLargeError(StateError):
 
 
 class UnreadableError(HoldfastError, ValueError):
-    """The input of a source is no row, or does not match the class of its stream."""
+    """The input of a source is not a valid row, or does not match the class of its stream."""
 
 
 class Failure(HoldfastError):
@@ -58,21 +58,26 @@ class Failure(HoldfastError):
 
 
 USER_CODE = (Exception, SystemExit, asyncio.CancelledError)
-"""What user code may raise. The last two are no Exceptions, and come from libraries that end a program or a task."""
+"""The exceptions that user code may raise. The last two are not Exceptions, and come from libraries that end a program or a task.
+"""
 
 
 def blame(error: BaseException, operator: str) -> None:
-    """Notes whose code raised an error: the first operator on its way out, since those before it only passed a value on."""
+    """Notes which operator's code raised an error. Only the first note counts, because the operators upstream merely passed a
+    value on.
+    """
     error.__dict__.setdefault("_holdfast_operator", operator)
 
 
 def culprit(error: BaseException, operator: str) -> str:
-    """Returns the operator that was noted, else this one, and leaves the note."""
+    """Returns the operator that was blamed for an error, or else the given one. The note stays on the error."""
     return error.__dict__.get("_holdfast_operator", operator)
 
 
 def blamed(error: BaseException, operator: str) -> str:
-    """The operator that was noted, else this one. It takes the note away: a program may raise the same object twice."""
+    """Returns the operator that was blamed for an error, or else the given one. It removes the note, because a program may raise
+    the same object twice.
+    """
     return error.__dict__.pop("_holdfast_operator", operator)
 
 
@@ -92,7 +97,7 @@ class ExecutionError(HoldfastError, SystemExit):
 
 
 def _again(kind: type[ExecutionError], args: tuple[Any, ...], fields: Mapping[str, Any]) -> ExecutionError:
-    """An error as it was made, whatever its constructor takes."""
+    """Recreates an error without calling its constructor, whose parameters may differ."""
     error = kind.__new__(kind, *args)
     for name, value in fields.items():
         setattr(error, name, value)
@@ -131,8 +136,8 @@ def exit_code(error: BaseException | None) -> int:
 
 
 def _with_status(show: Callable[..., Any]) -> Callable[..., Any]:
-    """An excepthook that ends a program with the status of a JobProgramError, once its traceback was shown. The error is no
-    SystemExit, which would show none, and the line of the program that is wrong is what one wants to see."""
+    """An excepthook that exits with the status of a JobProgramError after showing its traceback. The error is not a SystemExit,
+    because that would hide the traceback with the faulty line of the program."""
 
     def hook(kind: type[BaseException], error: BaseException, trace: Any) -> None:
         show(kind, error, trace)
@@ -143,7 +148,7 @@ def _with_status(show: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _without_told(show: Callable[..., Any]) -> Callable[..., Any]:
-    """A hook for threads that end with what `execute` raises: the log has said it."""
+    """A thread excepthook that ignores the errors of `execute`, which have already been logged."""
 
     def hook(args: threading.ExceptHookArgs) -> None:
         if not isinstance(args.exc_value, ExecutionError):
@@ -156,13 +161,13 @@ sys.excepthook, threading.excepthook = _with_status(sys.excepthook), _without_to
 
 
 def reason_name(reason: int) -> str:
-    """The name of a reason as docs/errors.md has it."""
+    """Returns the name of a reason as docs/errors.md spells it."""
     known = errors.ErrorReason.DESCRIPTOR.values_by_number.get(reason)
     return known.name.removeprefix("ERROR_REASON_") if known else str(reason)
 
 
 class Details:
-    """What a gRPC status carries of this protocol. `reason` is empty where the transport made it."""
+    """The details of this protocol in a gRPC status. `reason` is empty if the transport produced the status."""
 
     def __init__(self, error: Any) -> None:
         self.code: grpc.StatusCode = error.code()

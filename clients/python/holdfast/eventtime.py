@@ -1,4 +1,4 @@
-"""What an attempt and its node tell each other of time (docs/protocol.md, 15)."""
+"""The messages about time between an attempt and its node (docs/protocol.md, 15)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from .timekeeper import Due, Timekeeper
 from .timers import END_OF_TIME
 from .workingcopy import Request, Table
 
-TELL_EVERY = 0.1  # s between two SourceTimes, at least
+TELL_EVERY = 0.1  # the minimum seconds between two SourceTimes
 MOST_AHEAD = 4096  # times that are kept for a source that follows a sink and lags
 
 
@@ -43,7 +43,9 @@ class DueRequest(Request):
 
 @dataclasses.dataclass(slots=True)
 class Ahead:
-    """How far time has come once everything is processed that the splits had when the node said so (15.8)."""
+    """A time that the source reaches once it has processed all records that its splits had when the node announced that time
+    (15.8).
+    """
 
     ms: int
     said: float
@@ -51,21 +53,21 @@ class Ahead:
 
 
 class SourceTimes:
-    """How far a source has come in time."""
+    """The event-time progress of a source."""
 
     def __init__(self, task: Task, poller: Poller, link: Link) -> None:
         self._task, self._poller, self._link = task, poller, link
         self._times = SplitTimes(task, task.uid, task.out_of_orderness)
         self._told: dict[int, tuple[Newest | None, bool]] = {}
-        self._first_ends: dict[Split, int] = {}  # of a table, the first that were known in this attempt
+        self._first_ends: dict[Split, int] = {}  # for a table, the first known ends in this attempt
         self.last = self._told_last = False  # every record of the source is processed
         self._told_at = 0.0
-        self._loads = task.is_table  # nothing is told until the table is read, so that what is joined with it waits
+        self._loads = task.is_table  # reports nothing until the table is read, so that its join waits
         self.paused = False  # it is too far ahead of its alignment group (15.7)
         self._ahead: deque[Ahead] = deque()
 
     def take(self, mark: pb.Watermark) -> None:
-        """Takes what a watermark says beside the time."""
+        """Handles the fields of a watermark other than its time."""
         self.paused, ahead = mark.pause, self._ahead
         if mark.HasField("time_at_end_ms") and (not ahead or mark.time_at_end_ms > ahead[-1].ms):
             if len(ahead) == MOST_AHEAD:
@@ -73,7 +75,7 @@ class SourceTimes:
             ahead.append(Ahead(mark.time_at_end_ms, time.monotonic()))
 
     def _time_at_end(self) -> int | None:
-        """Takes out the times that the source has come to, and returns the newest one."""
+        """Removes the announced times that the source has reached, and returns the newest one."""
         for ahead in self._ahead:
             if ahead.ends is None:
                 ends = self._poller.ends(ahead.said)
@@ -86,15 +88,17 @@ class SourceTimes:
         return newest
 
     def note(self, start: int, stop: int) -> None:
-        """Takes records of the current batch that were processed."""
+        """Notes the timestamps of processed records of the current batch."""
         self._times.note(start, stop)
 
     def wait(self) -> float:
-        """The seconds until there may be something to tell: a split may cease to be at its end although nothing comes."""
+        """Returns the seconds until there may be something to report. A split can stop being at its end although no record
+        arrives.
+        """
         return max(self._told_at + TELL_EVERY - time.monotonic(), 0)
 
     def tell(self) -> None:
-        """Tells what has changed."""
+        """Reports any changes to the host."""
         if self._loads and not self.last:
             self._first_ends = (self._poller.ends() or {}) | self._first_ends
             self._loads = not self._poller.positions.were_at_ends(self._first_ends)
@@ -111,7 +115,7 @@ class SourceTimes:
         self._told, self._told_last, self._told_at = found, self.last, time.monotonic()
 
     def tell_again(self) -> None:
-        """Another node may have the attempt."""
+        """Sends a complete report, because another node may now host the attempt."""
         self._told, self._told_last, self.paused = {}, False, False
         self.tell()
 
@@ -124,19 +128,19 @@ def _split_time(split: int, newest: Newest | None, at_end: bool) -> pb.SplitTime
 
 
 class EventTime:
-    """Lets timers fire, and passes on how far time has come. All of it happens between two records."""
+    """Fires timers and passes watermarks on. All of that happens between two records."""
 
     def __init__(self, task: Task, poller: Poller | Inputs, link: Link, inbox: Inbox, flush: Callable[[], None]) -> None:
         self._keeper: Timekeeper = task.time
         self._task, self._link, self._inbox, self._flush = task, link, inbox, flush
         self._source = SourceTimes(task, poller, link) if task.event_time and isinstance(poller, Poller) else None
         self._passed: pb.WatermarkPassed | None = None  # the newest
-        self._advancing = False  # timers of a watermark fire
+        self._advancing = False  # set while the timers of a watermark fire
         self._keeper.events = inbox.events
         self._keeper.notice = lambda: inbox.put(None, "timers")
 
     def attend(self) -> None:
-        """Fires what is due by the clock, and takes the watermarks of a source, which are between any two records."""
+        """Fires due processing-time timers, and handles the watermarks of a source, which may apply between any two records."""
         self._keeper.tick()
         if self._source is not None:
             if self._source.wait() == 0:
@@ -147,7 +151,7 @@ class EventTime:
         self._let_out()
 
     def advance(self, mark: pb.Watermark) -> None:
-        """Fires what a watermark makes due, and passes it on behind that."""
+        """Fires the timers that a watermark makes due, and then passes the watermark on."""
         if mark.fencing_token != self._link.token:
             return
         if self._source is not None:
@@ -160,7 +164,7 @@ class EventTime:
         self._let_out()
         self._task.published.send()
         if self._source is not None and self._source.wait() == 0:
-            self._source.tell()  # the node must not take the time that this one was under way for a silence of the splits
+            self._source.tell()  # so the node does not mistake the time spent here for idle splits
         near_limit, self._keeper.near_limit = self._keeper.near_limit, False
         self._passed = pb.WatermarkPassed(
             time_ms=mark.time_ms, idle=mark.idle, data_time_ms=data_time, state_near_limit=near_limit
@@ -169,7 +173,7 @@ class EventTime:
         self._passed.state_near_limit = False  # it is said once
 
     def note(self, start: int, stop: int) -> None:
-        """Takes records of the current batch that were processed."""
+        """Notes the timestamps of processed records of the current batch."""
         if self._source is not None:
             self._source.note(start, stop)
 
@@ -178,23 +182,24 @@ class EventTime:
         self._keeper.revise()
 
     def reach(self, batch: Batch) -> None:
-        """A whole batch is processed. Behind the last one of a source time comes to its end."""
+        """Called after a whole batch is processed. After the last batch of a source, the watermark advances to the end of time.
+        """
         if batch.last:
             self.end()
 
     def end(self) -> None:
-        """Lets time come to its end behind the last record of a source."""
+        """Advances the watermark to the end of time, after the last record of a source."""
         if self._source is not None and not self._source.last:
             self._source.last = True
             self._source.tell()
 
     def tell(self) -> None:
-        """Tells how far the source has come."""
+        """Reports the source's event-time progress."""
         if self._source is not None:
             self._source.tell()
 
     def resume(self) -> None:
-        """Tells another node how far the attempt is (15.5)."""
+        """Repeats the attempt's event-time progress to a new host (15.5)."""
         if self._passed is not None:
             self._link.send(pb.OperatorMessage(watermark_passed=self._passed))
         if self._source is not None:
@@ -206,20 +211,22 @@ class EventTime:
             self._flush()
 
     def wait(self) -> float | None:
-        """The seconds until something is to be done without a message."""
+        """Returns the seconds until work is due even if no message arrives."""
         waits: list[float] = [self._source.wait()] if self._source is not None else []
         if (due := self._keeper.next()) <= END_OF_TIME:
             waits.append(max((due - self._task.copy.host_ms()) / 1000, 0.001))
         return min(waits, default=None)
 
     def paused(self) -> bool:
-        """Whether the source is to take no more records for now."""
+        """Reports whether the source must pause reading."""
         return self._source is not None and self._source.paused
 
     def ended(self) -> bool:
-        """Whether time has come to its end, if any goes through the job."""
+        """Reports whether the final watermark has passed, if the job uses event time."""
         return self._keeper.watermark == END_OF_TIME or not self._task.event_time
 
     def may_drain(self) -> bool:
-        """Whether a cut with DRAIN may be made: of a source behind the end of time, elsewhere behind all that has come."""
+        """Reports whether a cut with DRAIN may be made. A source waits for the final watermark, and other subtasks wait until
+        they have processed all their input.
+        """
         return self.ended() if self._source is not None else not (self._advancing or self._inbox.inputs)

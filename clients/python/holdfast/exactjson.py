@@ -1,7 +1,7 @@
-"""JSON that gives a value back as it was (docs/protocol.md, 5.9).
+"""A JSON encoding that restores values exactly (docs/protocol.md, 5.9).
 
-Most values are plain JSON. A text that begins with a space is extended: there an object whose only key begins with $ is
-something that JSON has no form for, such as {"$tuple":[1,2]}."""
+Most values are plain JSON. A text that begins with a space is extended JSON. In it, an object whose only key begins with $
+encodes a value that JSON cannot represent, such as {"$tuple":[1,2]}."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ import msgspec
 log = logging.getLogger("holdfast")
 
 ATOMS = {str, int, float, bool, type(None)}
-EXACT = ATOMS - {float}  # JSON has a form for each of their values
+EXACT = ATOMS - {float}  # JSON can represent all values of these types
 MARK = b" "
 
 encode, decode = msgspec.json.Encoder().encode, msgspec.json.Decoder().decode
@@ -33,11 +33,11 @@ dumps = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
 class Unkept(ValueError):
-    """A value, or a part of it, that cannot be kept."""
+    """A value, or a part of one, that cannot be stored."""
 
 
 class Form(NamedTuple):
-    """How the values of a type are written: as the content of an object whose only key is the name after a $."""
+    """The encoding of a type's values: the content of an object whose only key is a $ followed by the name."""
 
     name: str
     take: Callable[[Any], Any]
@@ -45,14 +45,14 @@ class Form(NamedTuple):
 
 
 class Nameless:
-    """A value of a class that the declared type does not name. It may be in a field that there is no more."""
+    """A value of a class that the declared type does not name. It may be in a field that has been removed."""
 
     def __init__(self, name: str) -> None:
         self.name = name
 
 
 def full_name(kind: type) -> str:
-    """The name of a class where another one has the same."""
+    """Returns the qualified name of a class, for when another class has the same short name."""
     return f"{kind.__module__}.{kind.__qualname__}"
 
 
@@ -72,8 +72,9 @@ def _default_dict(value: defaultdict[Any, Any]) -> list[Any]:
         if factory is type(made) and made == factory():
             return [name, dict(value)]
     raise Unkept(
-        "the default_factory of a defaultdict cannot be kept, unless it makes what a built-in type such as int or list does; a "
-        "type such as defaultdict[str, defaultdict[str, int]] says it, too"
+        "the default_factory of a defaultdict cannot be kept, unless it returns the default of a "
+        "built-in type such as int or list; declare a "
+        "type such as defaultdict[str, defaultdict[str, int]] instead"
     )
 
 
@@ -101,16 +102,16 @@ BASES: dict[type, Callable[[Any], Any]] = {
     str: str.__str__, int: int.__int__, float: float.__float__, tuple: tuple, list: list, dict: dict, bytes: bytes, set: set,
     frozenset: frozenset,
 }
-"""What an instance of another class is kept as, if it is one of these."""
+"""The base types as which instances of unknown subclasses are stored."""
 
 FOREIGN: dict[type, Callable[[Any], Any]] = {
     datetime: lambda value: datetime.fromisoformat(datetime.isoformat(value)), numbers.Integral: index, numbers.Real: float,
 }
-"""The same for times and numbers of other packages, such as pandas and numpy."""
+"""The same for times and numbers from other packages, such as pandas and numpy."""
 
 
 def of_numpy(value: Any) -> Any:
-    """A truth value or a fraction of numpy as Python has it, and anything else as it is."""
+    """Converts a numpy bool or float to its Python type, and returns anything else unchanged."""
     kind = type(value)
     if kind.__module__ != "numpy":
         return value
@@ -120,8 +121,8 @@ def of_numpy(value: Any) -> Any:
 
 
 def plain(value: Any) -> bool:
-    """Whether JSON gives a value back as it was: only lists, dicts with texts as keys, and what has no parts.
-    NaN and the infinities are no JSON: msgspec would write null for them."""
+    """Reports whether plain JSON restores a value exactly. That holds only for lists, dicts with string keys, and scalars. NaN
+    and the infinities are not JSON, and msgspec would write null for them."""
     kind = type(value)
     if kind is dict:
         for key in value:
@@ -137,7 +138,7 @@ def plain(value: Any) -> bool:
 
 
 def loads(text: bytes) -> Any:
-    """Reads JSON, and NaN and Infinity, which are none, but Python writes them."""
+    """Parses JSON. It also accepts NaN and Infinity, which are not JSON but which Python writes."""
     try:
         return decode(text)
     except msgspec.DecodeError:
@@ -145,7 +146,7 @@ def loads(text: bytes) -> Any:
 
 
 class ExactJson:
-    """The values of one state. `forms` are those of the program's own classes."""
+    """Encodes the values of one state. `forms` holds the encodings of the program's own classes."""
 
     def __init__(self, state: str, forms: dict[type, Form]) -> None:
         self._state, self._forms = state, FORMS | forms
@@ -153,23 +154,23 @@ class ExactJson:
         self._makers |= {f"${form.name}": form.make for form in self._forms.values()} | {"$dict": dict}
         self._read = json.JSONDecoder(object_hook=self._made).decode
         self._lost: set[type] = set()
-        self._nameless = False  # what is read has such a value
+        self._nameless = False  # set if the value being read contains a Nameless
 
     def rename(self, today: str, before: str) -> bool:
-        """Whether a class has that name today. What was stored has the one before."""
+        """Registers the former name of a class, which stored values use. Reports whether a class has the current name."""
         if (make := self._makers.get(f"${today}")) and f"${before}" not in self._makers:
             self._makers[f"${before}"] = make
         return make is not None
 
     def keep(self, value: Any) -> bytes:
-        """A value whose type is not declared."""
+        """Encodes a value whose type is not declared."""
         if plain(value):
             return encode(value)
         text = self.write(value)
         return MARK + text if b'{"$' in text else text
 
     def give(self, text: bytes) -> Any:
-        """What `keep` has kept, or another program has written."""
+        """Decodes a value that `keep` or another program has written."""
         if text[:1] == MARK:
             return self.read(text)
         try:
@@ -181,7 +182,7 @@ class ExactJson:
         return self._forms.get(kind)
 
     def write(self, value: Any) -> bytes:
-        """An extended text, without the space before it."""
+        """Returns the extended JSON of a value, without the leading space."""
         try:
             return dumps(self.raw(value)).encode()
         except Unkept as error:
@@ -203,7 +204,7 @@ class ExactJson:
         return value
 
     def raw(self, value: Any) -> Any:
-        """A value as plain JSON has it."""
+        """Converts a value to the types of plain JSON."""
         kind = type(value)
         if kind in ATOMS:
             return value
@@ -221,7 +222,7 @@ class ExactJson:
             if isinstance(value, base):
                 try:
                     made = make(value)
-                except TypeError:  # a timedelta64 of numpy says that it is a number
+                except TypeError:  # numpy's timedelta64 claims to be a number
                     break
                 self._lose(kind, base)
                 return self.raw(made)
@@ -230,7 +231,7 @@ class ExactJson:
         raise Unkept(f"a {kind.__name__} cannot be kept{advice}", value)
 
     def _lose(self, kind: type, base: type) -> None:
-        """An instance of a class that the declared type does not name comes back as what it is besides."""
+        """Handles an instance of a class that the declared type does not name. It comes back as its base type."""
         if kind not in self._lost and base not in (float, numbers.Integral, numbers.Real):  # numbers are equal
             self._lost.add(kind)
             log.warning("%s: a %s comes back as %s, unless its type names that class", self._state, kind.__name__, base.__name__)
@@ -246,7 +247,7 @@ class ExactJson:
         return found
 
     def _places(self, value: Any, part: Any) -> Iterator[str]:
-        """Where a part is in a value."""
+        """Locates a part within a value."""
         if value is part:
             yield ""
         parts: Iterable[tuple[str, Any]] = ()

@@ -39,21 +39,21 @@ from .sourceplan import SourcePlan
 from .version import __version__
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
-SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # s until a call has failed, and until it is reported that nobody has answered yet
+SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # seconds until a call times out, and until the silence is logged
 POLL = 0.1  # s
 JOIN_WITHIN = 3.0  # s that `execute` waits for all remaining threads, in which user code may hang
 SUPERSEDED = "SUPERSEDED"  # another release has the job
-MIN_STAND_BY, MAX_STAND_BY = 5.0, 15.0  # s until it is asked for again; the cluster takes who is silent for a minute for gone
+MIN_STAND_BY, MAX_STAND_BY = 5.0, 15.0  # seconds between requests; a minute of silence counts as gone
 MESSAGE_BYTES = 4 << 20
 COLLECT_EVERY = 50_000
-"""New objects until Python looks for garbage in cycles. There are three batches of records at a time: with the 700 of Python
-each would be looked at, and every value of the working copy again and again."""
+"""The number of new objects that triggers Python's cycle collector. Three batches of records are alive at a time. With Python's
+default of 700, the collector would scan each batch, and would scan every value of the working copy repeatedly."""
 
 log = logging.getLogger("holdfast")
 
 
 class Garbage:
-    """Lets Python look for it less often while there are jobs. Several may run, in threads of their own."""
+    """Makes Python collect cyclic garbage less often while jobs run. Several jobs may run, each in its own thread."""
 
     def __init__(self) -> None:
         self._lock, self._jobs, self._before = threading.Lock(), 0, gc.get_threshold()
@@ -63,7 +63,7 @@ class Garbage:
             self._jobs += 1
             if self._jobs == 1:
                 self._before = gc.get_threshold()
-                if self._before[0]:  # 0: the program wants none
+                if self._before[0]:  # 0 means that the program has turned collection off
                     gc.set_threshold(max(self._before[0], COLLECT_EVERY), *self._before[1:])
 
     def job_ends(self) -> bool:
@@ -79,18 +79,22 @@ _garbage = Garbage()
 
 
 class Execution:
-    """It belongs to the thread that called `execute`. That looks every POLL whether a signal came: the handler interrupts it
-    anywhere, also where it holds a lock, so it only notes the signal. `stopped` is set by other threads."""
+    """Runs one call of `execute`, and belongs to the calling thread. That thread checks for a signal every POLL. The signal
+    handler can interrupt it anywhere, even while it holds a lock, so the handler only notes the signal. Other threads set
+    `stopped`."""
 
     def __init__(self, nodes: Nodes, program: Program, slots: int, parallelism: int, stopped: threading.Event) -> None:
-        """`slots` is 0 where the program has as many as the job needs; nodes that do not say it need one for each subtask."""
+        """`slots` is 0 if the program runs as many slots as the job needs. If the node does not report that number, it is one for
+        each subtask.
+        """
         self._nodes, self._program, self._slots, self._parallelism, self._stopped = nodes, program, slots, parallelism, stopped
         self._signals, self.job_id = Signals(), ""
         self._release = ""  # of a program that attaches to a job
         self._logged = -LOG_EVERY
-        self.look: Callable[[job.JobDescription | None], None] | None = None  # takes the job of this name, before it is submitted
-        self.note_ends: Callable[[job.JobDescription], bool] = lambda _: False  # takes the job now and then; True: ask soon
-        self.hint: Callable[[str], str] = lambda uid: ""  # takes the operator that a new version lacks
+        # gets the existing job with this name, before submission
+        self.look: Callable[[job.JobDescription | None], None] | None = None
+        self.note_ends: Callable[[job.JobDescription], bool] = lambda _: False  # gets the job periodically; True means poll soon
+        self.hint: Callable[[str], str] = lambda uid: ""  # gets the uid of an operator that a new version lacks
         self.on_nodes = SourcePlan()
         self.committed: list[CommittedSink] = []
         self._readiness, self._log_lines = Readiness(), LogLines()
@@ -98,12 +102,12 @@ class Execution:
         self._process = os.environ.get("HOLDFAST_PROCESS_ID") or uuid.uuid4().hex
 
     def run(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None] = lambda _: None) -> None:
-        """Returns when the job has FINISHED, and raises an ExecutionError where something else came of it. `accept` takes the
-        specification as the cluster has it, before there is work."""
+        """Returns when the job has FINISHED, and raises an ExecutionError for any other outcome. `accept` gets the specification
+        as the cluster has stored it, before any work starts."""
         self._submitted_release = request.release
 
         def work() -> None:
-            while self._run_generation(request, accept):  # these count for one, which the program has had
+            while self._run_generation(request, accept):  # these apply only to the first generation
                 request.fresh, request.replaces_generation, request.stands_by = False, 0, True
 
         self.attended(work)
@@ -137,7 +141,7 @@ class Execution:
             self._signals.remove()
 
     def _run_generation(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None]) -> bool:
-        """Works for one generation of the job. True: another release has taken the job over."""
+        """Runs one generation of the job. Returns True if another release has taken the job over."""
         answer = self._submit(request)
         accept(answer.spec)
         self.job_id = answer.job_id
@@ -180,10 +184,12 @@ class Execution:
     # Submitting
 
     def _submit(self, request: job.SubmitRequest) -> job.SubmitResponse:
-        """Asks one node after the other until one answers; sending the same again is safe. Stands by while another release has
+        """Tries each node in turn until one answers, since repeating a submission is safe. Stands by while another release runs
         the job."""
         if request.ByteSize() > MESSAGE_BYTES:
-            raise StatusError("VALUE_TOO_LARGE", "the job's specification is larger than a message", {"outcome": "final"}, True)
+            raise StatusError(
+                "VALUE_TOO_LARGE", "the job's specification exceeds the size limit of a message", {"outcome": "final"}, True
+            )
         known, tries, pause = self._nodes.known, 0, 0.0
         while not self._stops():
             address = known[tries % len(known)]
@@ -215,7 +221,7 @@ class Execution:
         raise StoppedError("stopped before a node answered")
 
     def _sleep(self, seconds: float) -> None:
-        """Ends early when the program is stopped."""
+        """Sleeps, but returns early if the program is stopped."""
         until = time.monotonic() + seconds
         while not self._stops() and time.monotonic() < until:
             time.sleep(min(POLL, seconds))
@@ -229,7 +235,7 @@ class Execution:
             raise
 
     def _ask(self, channel: grpc.Channel, address: str, method: str, request: Any, answer: Any) -> Any:
-        """One call, which ends at once when the program is stopped."""
+        """Makes one call, which ends immediately if the program is stopped."""
         ask: Any = channel.unary_unary(method, type(request).SerializeToString, answer.FromString)
         call, answered, began = ask.future(request, timeout=SUBMIT_TIMEOUT), threading.Event(), time.monotonic()
         call.add_done_callback(lambda _: answered.set())
@@ -251,7 +257,7 @@ class Execution:
     def _run_slots(
         self, job_id: str, spec: job.JobSpec, count: int, program: Program | None = None, sources: simple.Plan | None = None
     ) -> None:
-        """Runs every slot until one knows the end of the job. Meanwhile a node runs the sources of the plan."""
+        """Runs every slot until one of them learns that the job has ended. Meanwhile a node runs the sources of the plan."""
         theirs = {step.uid for step in self.on_nodes.steps} | {one.uid for one in spec.operators if one.HasField("elsewhere")}
         hello = pb.Hello(
             protocol_version=1, client_name="holdfast-python", client_version=__version__, job_id=job_id,
@@ -269,7 +275,7 @@ class Execution:
 
         def suspended(reason: int) -> None:
             for slot in slots if reason == errors.ERROR_REASON_VALUE_TOO_LARGE else ():
-                slot.looks_at_sizes = True  # the next attempt is to know which record it was
+                slot.looks_at_sizes = True  # so that the next attempt finds the record
 
         report = JobReport(job_id, spec, self._nodes, lambda: any(slot.busy for slot in slots), suspended, self.note_ends)
         report.start()
@@ -277,7 +283,7 @@ class Execution:
             sample(filter(None, (slot.function_times() for slot in slots)))
             for i, slot in enumerate(slots):
                 if slot.stuck():
-                    log.error("user code has not returned although its attempt has ended: another slot takes its place")
+                    log.error("user code has not returned although its attempt has ended, so a new slot replaces its slot")
                     slot.leave()
                     slots[i] = Slot(config)
                     threads[i] = _start(slots[i], done)
@@ -295,8 +301,8 @@ class Execution:
 
 
 def _join_threads(earlier: set[threading.Thread]) -> None:
-    """Waits for the threads that the client and gRPC have started since. Python stops daemon threads at exit wherever they are,
-    and a finalizer would wait for ever for a lock that one of them holds."""
+    """Waits for the threads that the client and gRPC have started during the job. At exit, Python stops daemon threads wherever
+    they are, and a finalizer could wait forever for a lock that one of them holds."""
     until = time.monotonic() + JOIN_WITHIN
     for thread in set(threading.enumerate()) - earlier:
         module = getattr(getattr(thread, "_target", None), "__module__", None) or ""
@@ -305,7 +311,7 @@ def _join_threads(earlier: set[threading.Thread]) -> None:
 
 
 def _log_submitted(request: job.SubmitRequest, answer: job.SubmitResponse) -> None:
-    """The first line of a program about its job."""
+    """Logs the program's first line about its job."""
     name, text = request.spec.name, ", and runs already" if answer.joined else ""
     if answer.replaces_generation:
         old = answer.replaces_generation
@@ -330,7 +336,7 @@ def _start(slot: Slot, done: threading.Event) -> threading.Thread:
 
 
 def _raise_end(slot: Slot | None) -> None:
-    """Raises what became of the job, except for FINISHED."""
+    """Raises the error for the job's outcome, unless the job has FINISHED."""
     if slot is None:
         raise StoppedError("stopped; the job waits for another process")
     if slot.fatal is not None:
@@ -343,7 +349,7 @@ def _raise_end(slot: Slot | None) -> None:
 
 
 def log_to_stderr() -> None:
-    """Shows the logs where the program has not said what becomes of them."""
+    """Sends the logs to standard error unless the program has configured logging."""
     if not log.hasHandlers():
         handler = logging.StreamHandler()
         handler.setFormatter(logging.Formatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))

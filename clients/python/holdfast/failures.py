@@ -1,4 +1,4 @@
-"""Records with which user code failed: what is said of them, and how many an attempt tolerates (docs/failed-records.md)."""
+"""Records on which user code failed: how they are reported, and how many an attempt tolerates (docs/failed-records.md)."""
 
 from __future__ import annotations
 
@@ -22,26 +22,26 @@ from .sinks import Output, ProducerRecord
 
 PACKAGE = os.path.dirname(__file__)
 PREFIX = "__holdfast.errors."  # of the headers of a dead letter
-SAID = "topic", "partition", "offset", "operator"  # of what a failure says, in the headers of a dead letter
-ERROR_BYTES = 8 << 10  # of what the host is told of an error
+SAID = "topic", "partition", "offset", "operator"  # the details of a failure that go into a dead letter's headers
+ERROR_BYTES = 8 << 10  # the limit on error text for the host
 PIECE_BYTES, ERROR_CHARACTERS, STACK_CHARACTERS = 100, 2000, 8 << 10
-LETTER_BYTES = 256 << 10  # of the key and the value of a dead letter that is a row
-ENVELOPE_BYTES = 32  # what a message has around a report, at most
-WINDOW = 60.0  # s of which a share is counted
-JUDGED_FROM = 100  # failures in a window, before their share says something
-LOG_LINES, LOG_WINDOW = 10, 10.0  # lines about records that were passed over, at most, in as many s
+LETTER_BYTES = 256 << 10  # the limit on the key and the value of a dead letter row
+ENVELOPE_BYTES = 32  # the maximum overhead of a message around a report
+WINDOW = 60.0  # seconds over which the share of failures is counted
+JUDGED_FROM = 100  # failures in a window before their share is checked
+LOG_LINES, LOG_WINDOW = 10, 10.0  # at most this many lines about skipped records, in this many seconds
 
 log = logging.getLogger("holdfast")
 
 
 class Moved(NamedTuple):
-    """A record that came from another subtask, for people."""
+    """Describes a record from another subtask for messages."""
 
-    origin: str  # the operator that put it out
+    origin: str  # the operator that emitted it
     place: Place | None  # the record of a source that it comes from
     key: Any  # None: it has none
     value: Any
-    record: Any = None  # the record itself, if it has come straight from a source on the nodes
+    record: Any = None  # the record itself, if it came straight from a source on the nodes
 
 
 class Unit(NamedTuple):
@@ -51,7 +51,7 @@ class Unit(NamedTuple):
     origin: str  # the operator that it belongs to
     key: Any
     what: str  # for people
-    content: dict[str, Any]  # what its dead letter has beside the key
+    content: dict[str, Any]  # the content of its dead letter, apart from the key
     timestamp: int
     number: int = 0  # how many units of the attempt had succeeded before it
 
@@ -60,7 +60,7 @@ class Unit(NamedTuple):
 
 
 class Letters(Protocol):
-    """Takes records that failed."""
+    """Receives the records that failed."""
 
     outputs: list[Output]
 
@@ -77,14 +77,14 @@ class Failed(NamedTuple):
 
 
 def text(error: BaseException) -> str:
-    """An error in one line, as Python shows it."""
+    """Formats an error in one line, as Python shows it."""
     if isinstance(error, UnreadableError):
         return str(error)[:ERROR_CHARACTERS]
     return "".join(traceback.format_exception_only(error)).strip()[:ERROR_CHARACTERS]
 
 
 def _said(error: BaseException) -> str:
-    """What an error says, or how it is shown where that fails."""
+    """Returns an error's message, or a fallback if formatting the error fails."""
     try:
         return str(error)
     except Exception:
@@ -92,7 +92,7 @@ def _said(error: BaseException) -> str:
 
 
 def stack(error: BaseException) -> str:
-    """Where an error came up, from the program's own line on: the places in this package before it would help nobody."""
+    """Returns an error's stack, starting at the program's own code. The earlier frames of this package would not help."""
     own = error.__traceback__
     while own is not None and os.path.dirname(own.tb_frame.f_code.co_filename) == PACKAGE:
         own = own.tb_next
@@ -100,7 +100,7 @@ def stack(error: BaseException) -> str:
 
 
 def shown(value: bytes | None) -> str:
-    """The beginning of a value, in characters that can be printed."""
+    """Returns the beginning of a value in printable characters."""
     if value is None:
         return "null"
     whole = len(value) <= PIECE_BYTES
@@ -119,7 +119,7 @@ def _shown(letter: str) -> str:
 
 
 def _piece(value: Any) -> str:
-    """The beginning of a value of the program."""
+    """Returns the beginning of a value of the program, for a message."""
     try:
         whole = repr(value)
     except Exception:
@@ -128,12 +128,14 @@ def _piece(value: Any) -> str:
 
 
 def _value(value: bytes | None) -> str:
-    """The end of a message. A row of Parquet that could not be read has no bytes to show."""
+    """Returns the part of a message that shows the value. An unreadable Parquet row has no bytes to show."""
     return f"; value {shown(value)}" if value else ""
 
 
 def message(record: Any, why: Failed, of: int = 1) -> str:
-    """The place of a record, the error, and a piece of its value. `of`: how many records were taken at a time."""
+    """Returns a message with the record's position, the error, and the beginning of its value. `of` is the number of records that
+    were processed together.
+    """
     more = f" (one of {of} records that were taken at a time)" if of > 1 else ""
     if isinstance(record, Unit):
         return f"{record} of {record.origin!r}: operator {why.operator}: {text(why.error)}; {_piece(record.content)}"
@@ -150,7 +152,7 @@ def message(record: Any, why: Failed, of: int = 1) -> str:
 
 
 def metadata(record: Any, why: Failed) -> dict[str, str]:
-    """The same for programs."""
+    """Returns the same information as key-value pairs for programs."""
     if isinstance(record, Unit):
         return {"from": record.origin, "operator": why.operator, "key": _piece(record.key)}
     if isinstance(record, Moved):
@@ -164,7 +166,7 @@ def named(place: Place) -> dict[str, str]:
 
 
 def dead_letter(record: Any, why: Failed, job: str, **for_replay: str) -> ProducerRecord:
-    """A record with headers that say where and why it failed."""
+    """Returns the record with headers that say where and why it failed."""
     kind = type(why.error)
     said = {
         **{name: value for name, value in metadata(record, why).items() if name in SAID}, "job": job,
@@ -206,7 +208,7 @@ def dead_letter_row(record: Any, why: Failed, job: str) -> dict[str, Any]:
 
 
 def _json(value: Any) -> bytes:
-    """Returns a value of the program as plain JSON. A part that has no form there is written as Python shows it."""
+    """Returns a value of the program as plain JSON. A part that JSON cannot represent is written as Python shows it."""
     try:
         return msgspec.json.encode(value, enc_hook=_fields)
     except Exception:  # such as a dict with tuples as keys
@@ -222,7 +224,7 @@ def _fields(value: Any) -> Any:
 
 
 def _octets(value: Any) -> bytes | None:
-    """A value of the program in a letter: text and bytes as they are, everything else as Python shows it."""
+    """Encodes a value of the program for a dead letter: text and bytes as they are, and everything else as Python shows it."""
     if value is None or isinstance(value, bytes):
         return value
     return (value if isinstance(value, str) else repr(value)).encode(errors="replace")
@@ -236,7 +238,7 @@ class Bounds(NamedTuple):
 
 
 class Policy(NamedTuple):
-    """What becomes of the failures of an operator, and where its dead letters go."""
+    """How an operator's failures are handled, and where its dead letters go."""
 
     errors: RecordErrors
     letters: Letters | None = None
@@ -246,43 +248,46 @@ FAIL = Policy(RecordErrors("fail"))
 
 
 class Tolerance:
-    """Knows the policies of an attempt. Takes the units that are passed over, in their order, and ends the attempt when they are
-    too many."""
+    """Applies the failure policies of an attempt. It receives the skipped units in order, and ends the attempt if there are too
+    many."""
 
     def __init__(
         self, bounds: Bounds, letters: Letters | None, job: str, errors: RecordErrors | None = None,
         own: Mapping[str, Policy] | None = None,
     ) -> None:
-        """`errors` and `letters` are those of the job, which by default passes over records; `own` is by the operators' uids."""
+        """`errors` and `letters` belong to the job's policy, which skips records by default. `own` maps operator uids to their
+        own policies.
+        """
         self._bounds, self._job, self._own = bounds, job, own or {}
         self._default = Policy(errors or RecordErrors("skip" if letters is None else "dead-letter"), letters)
         policies = [self._default, *self._own.values()]
         self.letters = [policy.letters for policy in policies if policy.letters is not None]
         self.retries = any(policy.errors.action == "retry" for policy in policies)
         self.count = 0  # of records and other units that failed
-        self.units = 0  # that are no records and have succeeded
-        self._batch = self._next = 0  # the number of the first record in hand, and of that after the newest that failed
+        self.units = 0  # successful units other than records
+        self._batch = self._next = 0  # the numbers of the batch's first record, and of the record after the newest failure
         self._row = self._unit_row = self._failed_units = self._units_before = 0
-        self._samples: deque[tuple[float, int, int]] = deque()  # when, and how many units and failures there were before
+        self._samples: deque[tuple[float, int, int]] = deque()  # a time, with the units and failures before it
         self._log_begins, self._logged = -LOG_WINDOW, 0
 
     def policy(self, error: BaseException, operator: str) -> Policy:
-        """Returns the policy for an error in the code of an operator: its own, and else that of the job."""
+        """Returns the policy for an error in the code of an operator: the operator's own policy, or else the job's."""
         for policy in self._own.get(operator, self._default), self._default:
             if policy.errors.action != "retry" or policy.errors.retry.covers(error):
                 return policy
         return FAIL
 
     def passes_over(self, error: BaseException, operator: str) -> bool:
-        """Reports whether the job goes on without a unit that has failed in this operator, or in the one that the error names."""
+        """Reports whether the job continues without a unit that has failed in this operator, or in the one that the error names.
+        """
         return not isinstance(error, Failure) and self.policy(error, culprit(error, operator)).errors.passes_over()
 
     def give_up(self) -> None:
-        """Lets the current error end the attempt: the units around the one that was retried in vain are not tried again."""
+        """Makes the current error end the attempt. The units that enclose the unit whose retries failed are not retried."""
         self._default, self._own = FAIL, {}
 
     def begin(self, done: int) -> None:
-        """A batch begins, after as many records."""
+        """Starts a batch, given the number of records before it."""
         self._batch, now = done, time.monotonic()
         while self._samples and now - self._samples[0][0] > WINDOW:
             self._samples.popleft()
@@ -290,12 +295,14 @@ class Tolerance:
             self._samples.append((now, done + self.units + self._failed_units, self.count))
 
     def too_many(self, failed: dict[int, Failed], index: int) -> bool:
-        """Whether more records up to this one failed in a row than may: then user code is not called for the others first."""
+        """Reports whether too many records in a row have failed up to this one. If so, user code is not called for the remaining
+        records.
+        """
         first = index - self._bounds.in_a_row
         return first in failed and all(i in failed for i in range(first, index))
 
     def take(self, index: int, record: Any, why: Failed) -> None:
-        """Counts a record of the batch and passes it on, unless it is one too many."""
+        """Counts a failed record of the batch and passes it on, unless it exceeds the limit."""
         number = self._batch + index
         self._row = self._row + 1 if number == self._next else 1
         self._next, self.count = number + 1, self.count + 1
@@ -303,7 +310,7 @@ class Tolerance:
         self._pass_over(record, why)
 
     def take_unit(self, unit: Unit, why: Failed) -> None:
-        """The same for a result of a window, a pair or a timer."""
+        """Like `take`, for a window's result, a pair or a timer."""
         self.begin(self._batch)
         self._unit_row = self._unit_row + 1 if unit.number == self._units_before else 1
         self._units_before, self._failed_units, self.count = unit.number, self._failed_units + 1, self.count + 1
@@ -327,7 +334,7 @@ class Tolerance:
             return
         raise Failure(
             f"{what}, which is more than execution.record-errors.{name} allows; the last one: {message(record, why)}. If "
-            "something that they need is away, bring it back; if they are to be passed over, raise that bound; then start the "
+            "a service that they need is down, restore it. To skip them, raise that limit. Then start the "
             f"program again or run `holdfast resume {self._job}`",
             errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS, pb.FAILURE_CLASS_USER, **metadata(record, why), stack=stack(why.error),
         )
@@ -344,7 +351,7 @@ class Tolerance:
 
 
 def failed(failure_class: Any, reason: Any, message: str, metadata: dict[str, str] | None = None) -> pb.Failed:
-    """Text of user code may be of any length, and no UTF-8."""
+    """Builds a Failed message. Text from user code may be of any length, and may be invalid UTF-8."""
     clip = {key: wire_text(value) for key, value in (metadata or {}).items()}
     return pb.Failed(failure_class=failure_class, error=errors.Error(reason=reason, message=wire_text(message), metadata=clip))
 
@@ -355,7 +362,9 @@ def wire_text(text: str) -> str:
 
 
 def failure(error: BaseException, record: Any = None, together: int = 1) -> pb.Failed:
-    """What an error means to the job, and the record with which it came up, or the first of those that were taken together."""
+    """Converts an error into a failure of the attempt. It names the record that caused the error, or the first of the records
+    that were processed together.
+    """
     if isinstance(error, Failure):
         return failed(error.failure_class, error.reason, str(error), error.metadata)
     large = isinstance(error, TooLargeError)
@@ -367,7 +376,7 @@ def failure(error: BaseException, record: Any = None, together: int = 1) -> pb.F
         where = f"operator {why.operator}: " if why.operator else ""
         return failed(pb.FAILURE_CLASS_USER, reason, where + (str(error) if large else text(error)), {"stack": stack(error)})
     more = metadata(record, why) | {"stack": stack(error)}
-    remedy = ". Correct the input, or pass over such records with on_record_error" if isinstance(error, UnreadableError) else ""
+    remedy = ". Correct the input, or skip such records with on_record_error" if isinstance(error, UnreadableError) else ""
     return failed(pb.FAILURE_CLASS_USER, reason, message(record, why, together) + remedy, more)
 
 

@@ -43,8 +43,8 @@ class FileSource(ConnectorSource):
 class FileSink(ConnectorSink):
     """Writes dataclasses or dicts to files in a directory, exactly once. It can also take dead letters.
 
-    `partition_by` makes subdirectories for columns or functions of time, such as ["country", "hour(at)"]. Rows wait until they
-    make `file_size` of files (128 MiB), for `rollover` at most (5 minutes), or until the job ends."""
+    `partition_by` creates subdirectories for columns or functions of time, such as ["country", "hour(at)"]. Rows wait until they
+    amount to `file_size` (128 MiB), for at most `rollover` (5 minutes), or until the job ends."""
 
     def __init__(
         self, directory: Path, format: Format, *, partition_by: str | Sequence[str] | None = None,

@@ -1,4 +1,4 @@
-"""The operator behind `final()`, which sinks that append get too (rules U5 and U6 of docs/model/README.md)."""
+"""The operator behind `final()`, which is also added before sinks that append (rules U5 and U6 of docs/model/README.md)."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from .timers import TimeDomain
 from .totals import moment
 
 PASSED_ON, REVISES = 1, 2
-"""Flags in the first byte of a held value. The first stands alone, for a value whose longest wait is over. The second is set if
-an earlier version was passed on."""
-WAIT = "wait:"  # names of timers, followed by the time of the values whose longest wait is over
+"""Flags in the first byte of a held value. The first marks a value that was emitted because its maximum wait expired, and no data
+follows it. The second is set if an earlier version was emitted."""
+WAIT = "wait:"  # a timer prefix, followed by the time of the values whose wait has expired
 DEFAULT_MAX_IDLE_LAG = 300_000  # ms
 
 
 class Final(Builtin):
-    """Passes each value on once, when it can no longer be withdrawn. It keeps provisional values under the first byte of their
-    origin: there are few keys, so that few are fetched."""
+    """Emits each value once, when it can no longer be withdrawn. It stores provisional values under the first byte of their
+    origin, so that there are few keys to fetch."""
 
     __name__ = "final"
     time_domains = (TimeDomain.PROCESSING_TIME,)
@@ -95,7 +95,7 @@ class Final(Builtin):
             self._release(held)
 
     def _release(self, held: list[Input]) -> None:
-        """Passes on held values. Each fails on its own."""
+        """Emits held values. Each is a unit that can fail separately."""
         for kept in held:
             if kept.data[0] != PASSED_ON:
                 self._run(self._operator, self._describe, self._release_one, kept)
@@ -111,7 +111,7 @@ class Final(Builtin):
         return Unit("result", self._operator.uid, None, f"a result of {moment(kept.time)}", {"result": value}, kept.time)
 
     def _note_wait(self, time: int) -> None:
-        """Reports the first result that waits because the clock has brought it forward."""
+        """Warns about the first result that has to wait because the clock, not the data, closed its window."""
         if "final-waits" not in self._tally.notices:
             self._tally.notice("final-waits", (
                 f"the input has paused, and final() holds a result of {moment(time)} until newer records show that it is "

@@ -19,11 +19,11 @@ class Flow:
     """What the graph says about the provisional results around one operator."""
 
     definition: job.OperatorDefinition | None = None  # of a window or a join
-    opaque: bool = False  # its function has state or makes asynchronous calls, so what it emits cannot be withdrawn
+    opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional
-    lag: int = 0  # for how many ms after data time has passed an input the operators upstream may still change it
-    own_lag: int = 0  # the same for its results and itself
+    lag: int = 0  # ms after data time during which upstream operators may change an input
+    own_lag: int = 0  # the same for this operator's own results
     stamps: bool = False  # an operator downstream needs the stamps of its output
     feeds_event_time: bool = False  # its output can reach a window or a join that goes by event time
 
@@ -65,7 +65,7 @@ def is_provisional(given: Any) -> bool:
 
 
 def plan(node: Any, strict: bool) -> None:
-    """Notes what an operator has to expect of its inputs, which have been planned."""
+    """Works out which inputs of an operator are provisional. The inputs must have been planned."""
     flow, definition = node.flow, node.flow.definition
     for given in node.inputs:
         given.provisional = is_provisional(given)
@@ -82,8 +82,8 @@ def plan(node: Any, strict: bool) -> None:
 
 
 def route(nodes: Sequence[Any]) -> None:
-    """Finds the inputs whose stamps somebody needs. Windows by count and by the clock need them to tell a new result from a
-    revision that has passed a keyed function."""
+    """Finds the inputs whose stamps a later operator needs. Count windows and processing-time windows need stamps to distinguish
+    a new result from a revision that has passed a keyed function."""
     for node in reversed(nodes):
         flow = node.flow
         flow.stamps = any(given.stamped for _, given in node.consumers)
@@ -119,7 +119,7 @@ class Routes:
         self._from[uid].append(take)
 
     def into(self, node: Any, given: Any) -> Take:
-        """Returns what takes the withdrawals for an input of an operator of the chain."""
+        """Returns the function that handles the withdrawals for an input of an operator in the chain."""
         passes = passes_on(node, given)
 
         def take(withdrawal: Withdrawal) -> None:
@@ -131,6 +131,6 @@ class Routes:
         return take
 
     def pass_on(self, uid: str, withdrawal: Withdrawal) -> None:
-        """Gives a withdrawal to all consumers of an operator."""
+        """Passes a withdrawal to all consumers of an operator."""
         for take in self._from[uid]:
             take(withdrawal)

@@ -27,7 +27,7 @@ def _text(name: str, value: Any) -> str:
 
 
 def duration(name: str, value: Duration | str | None) -> str | None:
-    """Returns a timedelta, a number of ms, or a text such as "10 s" as a property."""
+    """Converts a timedelta, a number of ms, or a string such as "10 s" into a property value."""
     return value if value is None or isinstance(value, str) else f"{milliseconds(name, value, 0)} ms"
 
 

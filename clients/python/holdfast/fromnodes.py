@@ -1,4 +1,4 @@
-"""Records of a source that nodes read, as they come in the inputs of a chain (docs/simple-mode.md, S18)."""
+"""Records from a source that the nodes read, as they arrive in a chain's inputs (docs/simple-mode.md, S18)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .crossing import Typed
 from .errors import UnreadableError
 
 LENGTH, NULL = struct.Struct("<I"), 0xFFFFFFFF
-UNREADABLE = b"\xff"  # in place of a row, before a list of the reason and the input (S27)
+UNREADABLE = b"\xff"  # replaces a row, and precedes a list of the reason and the input (S27)
 
 
 class Texts(Typed):
@@ -27,7 +27,8 @@ class Texts(Typed):
         self.give = lambda held: held if type(held) is str else held.decode()
 
     def read(self, batch: pb.OutputBatch) -> list[Any]:
-        values, lengths = batch.values, [length and length - 1 for length in batch.value_lengths]  # one too high, and 0 for null
+        # the length plus one, or 0 for null
+        values, lengths = batch.values, [length and length - 1 for length in batch.value_lengths]
         return split(lengths, values.decode()) if values.isascii() else split(lengths, values)
 
     def give_all(self, held: list[Any]) -> list[Any]:
@@ -53,7 +54,7 @@ class Rows(Typed):
             raise
 
     def original(self, batch: pb.OutputBatch, row: int, held: bytes) -> Record:
-        """Returns a record as its dead letter has it."""
+        """Returns a record in the form for its dead letter."""
         return _BareRecord(batch, row, None, held).as_input()
 
 
@@ -94,12 +95,12 @@ class Records(Typed):
         return self._deserialize(held)
 
     def original(self, batch: pb.OutputBatch, row: int, held: Record) -> Record:
-        """Returns a record as its dead letter has it."""
+        """Returns a record in the form for its dead letter."""
         return held.as_input() if self._has_rows else held
 
 
 class Record:
-    """What a deserializer gets in place of a confluent_kafka.Message: it has the same methods."""
+    """The object that a deserializer gets instead of a confluent_kafka.Message. It has the same methods."""
 
     __slots__ = ("_batch", "_key", "_list", "_row")
 
@@ -155,7 +156,7 @@ class Record:
 
 
 class _BareRecord(Record):
-    """A record that has come without headers, so that its value is in no list."""
+    """A record that arrived without headers, so its value is not wrapped in a list."""
 
     __slots__ = ()
 

@@ -26,10 +26,10 @@ from .timers import Time, TimeDomain, TimerService
 
 
 class Owner(Protocol):
-    """The operator that a function belongs to, as far as its context needs it."""
+    """The part of an operator that a function's context uses."""
 
     subtask: tuple[int, int, int]
-    """Its index, how many there are, and the attempt."""
+    """The subtask's index, the number of subtasks, and the attempt."""
     time: Time
     metrics: MetricGroup
 
@@ -54,7 +54,7 @@ class RuntimeContext:
         return self._operator.subtask[1]
 
     def get_attempt_number(self) -> int:
-        """A number that rises with each attempt; 0 while the job is planned."""
+        """Returns a number that increases with each attempt. It is 0 while the job is planned."""
         return self._operator.subtask[2]
 
     def get_metrics_group(self) -> MetricGroup:
@@ -62,7 +62,7 @@ class RuntimeContext:
         return self._operator.metrics
 
     def get_current_key(self) -> Any:
-        """The key of the current record."""
+        """Returns the key of the current record."""
         return self._operator.current_key()
 
     def get_state(self, descriptor: ValueStateDescriptor) -> ValueState[Any]:
@@ -83,8 +83,8 @@ class RuntimeContext:
     def get_operator_list_state(
         self, name: str, type: Any, *, type_version: int = 0, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
     ) -> OperatorListState[Any]:
-        """A list of this subtask. When the parallelism changes, its elements are distributed evenly. Types are those of keyed
-        state, and change in the same way."""
+        """Returns a list that belongs to this subtask. When the parallelism changes, its elements are distributed evenly. Its
+        types, and changes to them, follow the rules of keyed state."""
         return self._operator.operator_state(name, SPLIT_DISTRIBUTE, (type, type_version, migrate, renamed))
 
     def get_union_list_state(
@@ -120,7 +120,7 @@ class ProcessContext(RuntimeContext):
 
 
 class AtRecord(ProcessContext):
-    """The same for a call beside others, each with a record of its own."""
+    """The context for one of several concurrent calls, each of which has its own record."""
 
     def __init__(self, of: ProcessContext, timestamp: int | None) -> None:
         super().__init__(of._operator)
@@ -141,7 +141,7 @@ class OnTimerContext(ProcessContext):
         return self._domain
 
     def timer_name(self) -> str:
-        """The name with which the timer was set, empty by default."""
+        """Returns the name with which the timer was set. It is empty by default."""
         return self._name
 
 
@@ -183,9 +183,10 @@ class FlatMapFunction(Function):
 class ProcessFunction(Function):
     """A FlatMapFunction that also gets the context, on a stream with or without keys.
 
-    On a stream with keys it has timers if it has a method `on_timer(timestamp, ctx)`, which emits values as `process_element`
-    does. `ctx.timer_service()` sets them. Sources then tell the time by the timestamps of their records. Where all timers go by
-    the clock, `time_domains = (TimeDomain.PROCESSING_TIME,)` in the class spares them that."""
+    On a keyed stream, the function can use timers if it has a method `on_timer(timestamp, ctx)`, which emits values as
+    `process_element` does. Set timers with `ctx.timer_service()`. The job's sources then derive watermarks from the timestamps of
+    their records. If all timers use processing time, set `time_domains = (TimeDomain.PROCESSING_TIME,)` in the class to avoid
+    that work."""
 
     Context: TypeAlias = ProcessContext
     OnTimerContext: TypeAlias = OnTimerContext  # type: ignore[misc]
@@ -208,7 +209,7 @@ class CoMapFunction(Function):
 
 
 class CoFlatMapFunction(Function):
-    """Turns each value of two connected streams into any number of values. Both methods have the same state."""
+    """Turns each value of two connected streams into any number of values. Both methods share the same state."""
 
     def flat_map1(self, value: Any) -> Iterable[Any] | None:
         raise NotImplementedError
@@ -218,7 +219,8 @@ class CoFlatMapFunction(Function):
 
 
 class CoProcessFunction(Function):
-    """A CoFlatMapFunction that also gets the context, on streams with or without keys. It has timers as a ProcessFunction has."""
+    """A CoFlatMapFunction that also gets the context, on streams with or without keys. It can use timers like a ProcessFunction.
+    """
 
     Context: TypeAlias = ProcessContext
     OnTimerContext: TypeAlias = OnTimerContext  # type: ignore[misc]
@@ -256,8 +258,8 @@ class KeyedBatch:
 
 
 class KeyedBatchFunction(Function):
-    """Processes all values that were read together, for numpy, pyarrow and whatever else is faster that way. A checkpoint never
-    splits a batch. State is read and written with `get_all` and `update_all`."""
+    """Processes all values that were read together, for numpy, pyarrow and other libraries that are faster on batches. A
+    checkpoint never splits a batch. State is read and written with `get_all` and `update_all`."""
 
     def process_batch(self, batch: KeyedBatch, ctx: RuntimeContext) -> Iterable[Any] | None:
         raise NotImplementedError
@@ -277,7 +279,7 @@ class AggregateFunction:
         raise NotImplementedError
 
     def add(self, value: Any, accumulator: Any) -> Any:
-        """The accumulator with one more value."""
+        """Returns the accumulator with one more value added."""
         raise NotImplementedError
 
     def get_result(self, accumulator: Any) -> Any:
@@ -291,16 +293,17 @@ METHODS = {
     "Map": "map", "Filter": "filter", "FlatMap": "flat_map", "Process": "process_element", "KeyedProcess": "process_element",
     "KeyedBatchProcess": "process_batch", "CoMap": "map", "CoFlatMap": "flat_map", "CoProcess": "process_element",
 }
-"""What an operator calls, by its kind."""
+"""The methods that an operator calls, by the kind of operator."""
 
 
 def instance(function: Any) -> Any:
-    """A function of its own for an attempt: what `open` puts into its fields belongs to that one."""
+    """Returns a copy of a function for one attempt, so that the fields which `open` sets belong to that attempt."""
     return copy.copy(function) if hasattr(function, "open") else function
 
 
 def method(kind: str, function: Any, argument: int = 0) -> Callable[..., Any]:
-    """What is called with each value; of two connected streams with those of the first or the second one."""
+    """Returns the callable for each value. For two connected streams, it returns the callable for the first or the second stream.
+    """
     if isinstance(function, type) and issubclass(function, Function):
         raise JobProgramError(f"{kind} needs an object of the class: {function.__name__}()")
     if kind == "KeyedBatchProcess" and hasattr(function, "on_timer"):
@@ -313,7 +316,7 @@ def method(kind: str, function: Any, argument: int = 0) -> Callable[..., Any]:
 
 
 def default_name(function: Any) -> str:
-    """A uid from the program's own name for a function."""
+    """Derives a uid from the name of a function."""
     name = getattr(function, "__name__", type(function).__name__)
     return "" if name == "<lambda>" else name
 
@@ -323,7 +326,7 @@ def is_async(call: Callable[..., Any]) -> bool:
 
 
 async def collected(results: Any) -> list[Any]:
-    """What an asynchronous generator yields, or what a coroutine returns as an iterable."""
+    """Collects the values that an asynchronous generator yields, or that a coroutine returns as an iterable."""
     if hasattr(results, "__aiter__"):
         return [copied(result) async for result in results]
     return listed(await results)

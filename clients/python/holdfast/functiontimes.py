@@ -12,14 +12,14 @@ from typing import Any
 
 from ._proto import probe_pb2 as probe
 
-SAMPLE_EVERY = 0.037  # s; a prime number of ms does not keep step with timers of user code
+SAMPLE_EVERY = 0.037  # seconds; a prime number of ms avoids keeping step with user timers
 WINDOW = 2.0  # s over which a share is computed
 
 _sampling = threading.Lock()
 
 
 class FunctionTimes:
-    """The times of one attempt. It is made in the processing thread, and sampled by another one."""
+    """The times of one attempt. It is created in the processing thread, and sampled by another thread."""
 
     def __init__(self) -> None:
         self.thread = threading.get_ident()
@@ -62,7 +62,7 @@ def sample(attempts: Iterable[FunctionTimes]) -> None:
         gc.disable()  # before Python 3.12 a collection can start, and run finalizers, while another thread's frame is read
         try:
             frames, now = sys._current_frames(), time.monotonic()
-            del frames[threading.get_ident()]  # or this frame would refer to itself, and keep the others alive
+            del frames[threading.get_ident()]  # otherwise this frame would refer to itself, and keep the others alive
             for times in attempts:
                 times.take(frames.get(times.thread), now)
         finally:

@@ -1,4 +1,4 @@
-"""What a position is compared with before reading resumes there (clients/go/kafka/DESIGN.md has the table)."""
+"""Checks a position against the partition's log before reading resumes there (clients/go/kafka/DESIGN.md has a table)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .errors import Failure
 
 
 class Log(NamedTuple):
-    """A partition as it is now. `end` is the high watermark: a position after an open transaction is a valid one."""
+    """The current state of a partition. `end` is the high watermark, because a position after an open transaction is valid."""
 
     topic_id: bytes  # empty: unknown
     cluster_id: str
@@ -20,14 +20,14 @@ class Log(NamedTuple):
 
 
 class Gap(NamedTuple):
-    """Records after a position that are not there any more."""
+    """Missing records after a position."""
 
     kind: str
     first: int  # where reading can continue
 
 
 def find(split: pb.Split, log: Log) -> Gap | None:
-    """Compares the start of a split with the log that is there. What is not known on both sides says nothing."""
+    """Compares the start of a split with the current log. Details that either side does not know are not compared."""
     offset = split.start_offset
     ids = bool(split.topic_id and log.topic_id)
     other_cluster = bool(split.cluster_id and log.cluster_id) and split.cluster_id != log.cluster_id
@@ -44,15 +44,18 @@ def find(split: pb.Split, log: Log) -> Gap | None:
 
 WHY = {
     "retention": "is gone: the records before offset {first} were deleted",
-    "truncated": "is gone: the partition has lost what was read from offset {first} on, as after an unclean leader election",
-    "recreated": "belongs to a topic that was deleted: the present one was created again with the same name",
+    "truncated": (
+        "is gone: the partition has lost records from offset {first} on that were already read, as "
+        "after an unclean leader election"
+    ),
+    "recreated": "belongs to a deleted topic: the current topic was created later with the same name",
     "other_cluster": "belongs to another Kafka cluster",
 }
 
 
 def failure(split: pb.Split, gap: Gap, others: int = 0) -> Failure:
-    """The error that suspends the job until a person accepts the gap after the start of a split. `others`: how many more splits
-    have one."""
+    """Returns the error that suspends the job until a user accepts the gap in a split. `others` is the number of other splits
+    with a gap."""
     why = WHY[gap.kind].format(first=gap.first) + (f", and so for {others} more partitions" if others else "")
     return Failure(
         f"offset {split.start_offset} of {split.topic}[{split.partition}] {why}; "

@@ -1,4 +1,4 @@
-"""The operators of a job, and how an attempt connects those of its chain. Which ones these are is the cluster's decision."""
+"""The operators of a job, and how an attempt connects the operators of its chain. The cluster decides the chains."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ from .waiting import WAITING
 from .watermarks import Assigning, WatermarkStrategy
 
 Build = Callable[[Task, "Input", "Stage | None"], Any]
-"""Makes what takes an input of an operator, and what follows: a batch at a time, or after a stage a value."""
+"""Builds the receiver for an operator's input, and everything downstream. It takes a batch at a time or, after a stage, single
+values.
+"""
 
 MAX_PARALLELISM = 1 << 15
 KEYED = (job.PARTITIONING_HASH, job.PARTITIONING_CO_PARTITIONED)
@@ -33,22 +35,22 @@ KEYED = (job.PARTITIONING_HASH, job.PARTITIONING_CO_PARTITIONED)
 
 @dataclasses.dataclass(eq=False)
 class Input:
-    """An input of an operator: the output of another one, and which records of it a subtask gets."""
+    """An input of an operator: the output of another operator, and how its records are partitioned."""
 
     node: Node
     partitioning: Any = job.PARTITIONING_FORWARD
     selector: Callable[[Any], Any] | None = None  # of the key
-    key_type: str = ""  # as nodes know it, where it is known
-    key_class: Any = None  # the type of the keys, where the program says it
-    partitioner: Callable[[Any, int], int] | None = None  # names the subtask for a value, of so many
+    key_type: str = ""  # the type of the keys as nodes name it, if known
+    key_class: Any = None  # the type of the keys, if the program declares it
+    partitioner: Callable[[Any, int], int] | None = None  # picks the subtask for a value, given their number
     number: int = 0  # of the operator's inputs
-    argument: int = 0  # of a function that takes two streams, which of them it belongs to: 1 or 2
+    argument: int = 0  # 1 or 2 for the inputs of a function with two streams
     table: bool = False  # it is the table of a join
     tag: OutputTag | None = None  # of a side output
-    crossing: Crossing | None = None  # how values are written that come from another program, or go to one
+    crossing: Crossing | None = None  # the encoding of values from or for another program
     by_origin: bool = False  # it goes to `final()`, and the keys come from the stamps
     provisional: bool = False  # its values can be
-    stamped: bool = False  # an operator at or after its end needs their stamps
+    stamped: bool = False  # a downstream operator needs the stamps of the values
 
 
 @dataclasses.dataclass(eq=False)
@@ -59,29 +61,29 @@ class Node:
     name: str
     inputs: list[Input] = dataclasses.field(default_factory=list)
     function: Any = None
-    title: str = ""  # shown in place of the name, where the program gives one
-    errors: RecordErrors | None = None  # its own policy for what fails
+    title: str = ""  # shown instead of the name, if the program sets it
+    errors: RecordErrors | None = None  # the operator's own policy for failed records
     source: Any = None
     deserializer: Any = None
     sink: Any = None
     build: Build | None = None
     consumers: list[tuple[Node, Input]] = dataclasses.field(default_factory=list)
-    named_after: str = ""  # what the uid was made of, where the program gives none
-    parallelism: int = 0  # 0: that of the environment
+    named_after: str = ""  # the name from which a default uid was derived
+    parallelism: int = 0  # 0 means the environment's parallelism
     max_parallelism: int = 0
     starts_chain: bool = False  # whatever comes before it
-    takes_letters: bool = False  # it writes the dead letters of the chain that it is in
-    ends_chain: bool = False  # the operators behind it begin chains
-    type: Any = None  # of what it puts out, where the program says it
+    takes_letters: bool = False  # it writes the dead letters of its chain
+    ends_chain: bool = False  # the operators after it start new chains
+    type: Any = None  # the type of its output, if declared
     row_type: Any = None  # the class of a source's rows, which stands in for `type` where values are kept in state
-    keys: Codec | None = None  # of an operator that runs here for another program: of the keys that come with its values
-    elsewhere: job.Operator | None = None  # what the specification has of an operator that another program runs
-    watermarks: WatermarkStrategy | None = None  # of a source, where the program says how it tells the time
-    assigner: Any = None  # gives times to the records of the source before it, by the values that it puts out
-    is_table: bool = False  # a source that is read to its end before time goes on
-    enter: Callable[[Task], None] | None = None  # begins a chain of it, where its records are not the program's to deserialize
-    follows: Node | None = None  # of the source of a topic between two parts of the job, the sink that writes it
-    serves: Node | None = None  # the sink for which it was added, and whose settings it has
+    keys: Codec | None = None  # for an attached operator, the codec of the keys that arrive
+    elsewhere: job.Operator | None = None  # the specification of an operator that another program runs
+    watermarks: WatermarkStrategy | None = None  # the watermark strategy of a source, if set
+    assigner: Any = None  # assigns timestamps to the source's records from this operator's output
+    is_table: bool = False  # a source that is read to its end before time advances
+    enter: Callable[[Task], None] | None = None  # builds the chain of a source whose records the program does not deserialize
+    follows: Node | None = None  # for the source of a topic between two parts, the sink that writes it
+    serves: Node | None = None  # the sink for which it was added, and whose settings it shares
     flow: Flow = dataclasses.field(default_factory=Flow)
 
     def read(self, inputs: Iterable[Input]) -> None:
@@ -92,14 +94,15 @@ class Node:
             mine.node.consumers.append((self, mine))
 
     def apart(self) -> bool:
-        """Whether the program wants the operator to begin a chain."""
+        """Reports whether the program wants the operator to start a chain."""
         return self.starts_chain or not self.takes_letters and any(given.node.ends_chain for given in self.inputs)
 
     def keyed(self) -> bool:
         return any(given.partitioning in KEYED for given in self.inputs)
 
     def connect(self, task: Task, behind: Stage | None, tag: str = "") -> Any:
-        """Makes what follows this operator, or one of its side outputs, and passes each value to all of it."""
+        """Builds the operators downstream of this operator, or of one of its side outputs, and passes each value to all of them.
+        """
         if (self, tag) in task.made:  # for another input
             return task.made[self, tag]
         takers = [(node, given) for node, given in self.consumers if tag == (given.tag.tag_id if given.tag else "")]
@@ -115,7 +118,7 @@ class Node:
                 out(copy(value) if needs_copy else value, *records)
 
         out = outs[0] if len(outs) == 1 else to_all
-        if behind is None or tag:  # behind a stage the function counts its main output itself, which saves a call
+        if behind is None or tag:  # after a stage, the function counts its main output itself to save a call
             out = _counted(task, slot, out, behind is None)
         if self.assigner is not None and not tag:
             if behind is not None:
@@ -124,7 +127,7 @@ class Node:
         return task.made.setdefault((self, tag), out)
 
     def shares_results(self, task: Task) -> bool:
-        """Reports whether the results need no copy behind a stage: sinks and edges turn them into bytes at once."""
+        """Reports whether results need no copy after a stage, because sinks and edges encode them immediately."""
         return task.reuses_objects or all(
             node.function is None or (node.uid, given.number) in task.leaving for node, given in self.consumers
         )
@@ -137,18 +140,20 @@ class Node:
         return declared[0] if declared else None
 
     def sides(self, task: Task, behind: Stage | None) -> dict[str, Any]:
-        """The same for all side outputs that somebody gets, by the ids of their tags."""
+        """Like `connect`, for all side outputs that are read. The result is keyed by the ids of their tags."""
         tags = dict.fromkeys(given.tag.tag_id for _, given in self.consumers if given.tag)
         return {tag: self.connect(task, behind, tag) for tag in tags}
 
     def takes(self, task: Task, slot: int) -> None:
-        """Notes that the values which a slot of the totals counts are an input. A peek at a sink shows them."""
+        """Notes that the values counted in a slot of the totals are an input of this operator. A peek at a sink shows those
+        values.
+        """
         task.totals.of(self.uid).inputs.append(slot)
         if self.function is None and not self.consumers:
             task.samples.tap(slot).names.add(self.uid)
 
     def receive(self, task: Task, edges: Iterable[pb.EdgeId]) -> None:
-        """Begins a chain whose records come from other subtasks."""
+        """Builds the head of a chain whose records come from other subtasks."""
         for edge in edges:
             if edge.operator_uid != self.uid or edge.input >= len(self.inputs):
                 raise JobProgramError(f"this program has no input {edge.input} of operator {edge.operator_uid!r}")
@@ -160,7 +165,7 @@ class Node:
             task.heads[edge.id] = Head(given.node.uid, crossing(given), selector, take, task.withdrawals.into(self, given), keys)
 
     def spec(self, parallelism: int, max_parallelism: int, strict_time: bool = False) -> job.Operator:
-        """Its part of the job's specification. Opening the function shows which states it has."""
+        """Returns the operator's part of the job's specification. It opens the function to learn its states."""
         plan(self, strict_time)
         spec = job.Operator(
             uid=self.uid, name=self.title or self.name, parallelism=self.parallelism or parallelism,
@@ -168,7 +173,7 @@ class Node:
         )
         if self.apart() and any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in self.inputs):
             raise JobProgramError(
-                f"operator {self.uid!r} has the state of the source's partitions, and so it is in the chain of the source: "
+                f"operator {self.uid!r} is co-partitioned, so it must stay in the chain of the source: "
                 "start_new_chain and disable_chaining need key_by"
             )
         self.key_class()
@@ -204,7 +209,7 @@ class Node:
 
 
 def heads(nodes: Iterable[Node], parallelism: int) -> list[Node]:
-    """The operators that may begin a chain. One that gets its records by key does, at any parallelism above 1."""
+    """Returns the operators that may start a chain. An operator with keyed input starts one at any parallelism above 1."""
     found: dict[Node, Node] = {}
     for node in nodes:
         befores = {found[given.node] for given in node.inputs}
@@ -228,7 +233,7 @@ def follows_state(node: Node) -> bool:
 
 
 def sources(node: Node) -> list[str]:
-    """The uids of the sources from which the records of an operator come."""
+    """Returns the uids of the sources upstream of an operator."""
     return [source.uid for source in source_nodes(node)]
 
 
@@ -266,7 +271,7 @@ def check_parallelism(what: str, number: int, least: int = 1) -> int:
 
 
 def crossing(given: Input) -> Crossing:
-    """How the values of an input are written where they come from other subtasks."""
+    """Returns the encoding of an input's values when they come from other subtasks."""
     if given.crossing is not None:
         return given.crossing
     uid, type_ = given.node.uid, given.tag.type if given.tag else given.node.type
@@ -274,7 +279,7 @@ def crossing(given: Input) -> Crossing:
 
 
 def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:
-    """Returns what counts values in a slot of the totals, samples them for a peek, and passes them on."""
+    """Returns a function that counts values in a slot of the totals, samples them for a peek, and passes them on."""
     totals, tap = task.totals, task.samples.tap(slot)
 
     def batch(values: list[Any], records: Sequence[int]) -> None:
@@ -294,7 +299,7 @@ def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:
 
 
 def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: int) -> Any:
-    """Makes what takes the values for an input: an operator of the chain, or an edge out of it. `slot` counts those values."""
+    """Builds the receiver for an input: an operator of the chain, or an outgoing edge. `slot` counts the values."""
     if edge := task.leaving.get((node.uid, given.number)):
         kind = OriginStage if given.by_origin else EdgeStage
         stage = kind(task, edge, crossing(given), given.selector, given.partitioner, given.stamped)
@@ -314,8 +319,8 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
 
 
 def _join(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
-    """Makes an operator that has several inputs in its chain. Some may come through stages and others not, so it takes one value
-    at a time, behind a stage that stands for all of them. An input with keys that has no stage before it is a stage itself, so
+    """Builds an operator that has several inputs in its chain. Some inputs may come through stages and others not, so the
+    operator takes one value at a time, after a shared stage. A keyed input without an earlier stage becomes a stage itself, so
     that the keys of a batch are requested together."""
     relay = task.made.setdefault(node, Stage(Operator(node.uid, False, task), None, None))
     take, stage = node.build(task, given, relay), behind or Stage(relay.operator, None, None)  # type: ignore[misc]
@@ -328,7 +333,7 @@ def _join(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
         stage.publishes()
 
     def call(value: Any) -> None:
-        relay.operator.key = stage.operator.held_key()  # which has the partition that the record came from
+        relay.operator.key = stage.operator.held_key()  # that stage knows the partition of the record
         take(value)
 
     stage_call = call if task.copy.co_partitioned else take

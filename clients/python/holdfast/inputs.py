@@ -1,4 +1,4 @@
-"""Records that other subtasks have emitted (docs/protocol.md, 14), in place of those of a source."""
+"""Records that other subtasks have emitted (docs/protocol.md, 14). They replace a source's records as a chain's input."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from .task import Task
 
 
 class Inputs(threading.Thread):
-    """What a chain without a source has for a Poller. The thread only notices when the processing one is slow: the stream brings
-    the records, into the inbox."""
+    """Replaces the Poller in a chain without a source. The stream delivers the records into the inbox, so this thread only
+    notices when processing is slow."""
 
     def __init__(self, task: Task, link: Link, inbox: Inbox) -> None:
         super().__init__(name="holdfast-inputs", daemon=True)
@@ -32,7 +32,7 @@ class Inputs(threading.Thread):
             seen = self._seq
 
     def take(self) -> Batch | None:
-        """The next input. Those of an attempt that has ended are dropped; those of one that is still to begin wait for it."""
+        """Returns the next input. Inputs of an attempt that has ended are dropped, and inputs of a future attempt wait for it."""
         inputs, token = self._inbox.inputs, self._link.token
         while inputs and inputs[0].fencing_token <= token:
             body = inputs.popleft()
@@ -48,11 +48,11 @@ class Inputs(threading.Thread):
         self._next += len(records)
 
     def reach(self, batch: Batch) -> None:
-        """A whole input is processed, and what it put out is sent or waits to be sent."""
+        """Called after a whole input is processed, and its output is sent or queued."""
         self._link.send(pb.OperatorMessage(input_processed=pb.InputProcessed(through_input_seq=self._seq)))
 
     def place(self) -> dict[str, int]:
-        """The first record after a cut that is made now (14.5)."""
+        """Returns the first record after a cut that is made now (14.5)."""
         if self._next < self._count:
             return {"input_seq": self._seq, "input_record": self._next}
         return {"input_seq": self._seq + 1}

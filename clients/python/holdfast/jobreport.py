@@ -1,4 +1,4 @@
-"""Logs what only the cluster knows of a job, and a program could otherwise wait for without a word."""
+"""Logs the problems of a job that only the cluster knows. The program would otherwise wait in silence."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from .nodes import Nodes
 
 DESCRIBE = "/holdfast.v1.JobService/Describe"
 TIMEOUT = 5.0  # s
-SOON, LATER, SOON_LOOKS = 5.0, 30.0, 6  # s between two looks, and how many are made soon after each other
+SOON, LATER, SOON_LOOKS = 5.0, 30.0, 6  # seconds between polls at first and later, and the number of early polls
 
 log = logging.getLogger("holdfast")
 
 
 class JobReport:
-    """Asks for the job's description now and then, only while this process has no work or the nodes publish its output."""
+    """Polls the job's description, but only while this process has no work or the nodes publish its output."""
 
     def __init__(
         self, job_id: str, spec: job.JobSpec, nodes: Nodes, busy: Callable[[], bool], suspended: Callable[[int], None],

@@ -1,4 +1,4 @@
-"""What a program says of a join, and how one pair is joined."""
+"""The program's settings for a join, and how one pair is joined."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ _STORED = struct.Struct(">BQ")
 
 @dataclasses.dataclass(frozen=True)
 class Join:
-    """What the program says of a join."""
+    """The program's settings for a join."""
 
-    function: Callable[[Any, Any], Any]  # of a value of each stream
-    left: bool  # a value of the first stream without one of the other counts too, with None
-    types: tuple[Any, Any]  # of the values, as of a state
+    function: Callable[[Any, Any], Any]  # called with one value from each stream
+    left: bool  # a left value without a partner is joined with None
+    types: tuple[Any, Any]  # the types of the values, as for a state
     late: OutputTag | None = None
     table_key: Callable[[Any], Any] | None = None  # of a table with key_by
 
@@ -40,7 +40,7 @@ class Join:
         return row
 
     def results(self, left: Any, right: Any) -> Iterable[Any]:
-        """One value, or any number that the function yields."""
+        """Returns the function's results: one value, or all that it yields."""
         result = self.function(left, right)
         return result if isinstance(result, GeneratorType) else () if result is None else (result,)
 
@@ -51,7 +51,7 @@ def pair_unit(operator: Any, left: Any, right: Any, time: int) -> Unit:
 
 
 def stored_at(side: int, number: int) -> bytes:
-    """Returns the data of a provisional input whose value is among those of a side, with a number."""
+    """Encodes the data of a provisional input: the side that stores the value, and the value's number there."""
     return _STORED.pack(side, number)
 
 
@@ -61,7 +61,7 @@ def place_of(kept: Input) -> tuple[int, int]:
 
 
 class Joining(Builtin):
-    """What joins without windows have in common."""
+    """The common base of joins without windows."""
 
     def __init__(self, join: Join) -> None:
         self._join, self.late_tag, self.__name__ = join, join.late, default_name(join.function) or "join"
@@ -75,14 +75,14 @@ class Joining(Builtin):
         raise NotImplementedError
 
     def _joined(self, left: Any, right: Any, time: int, again: bool = False) -> None:
-        """Joins one pair, as a unit. `again`: one of the values is also in other pairs, so the function gets copies."""
+        """Joins one pair, as a unit. `again` is set if one of the values is also in other pairs, so the function gets copies."""
         if again or self._task.tolerance is not None:
             self._run(self._operator, self._describe, self._pair_of_copies, left, right, time)
         else:
             self._run(self._operator, self._describe, self._pair, left, right, time)
 
     def _joined_with(self, label: Label, left: Any, right: Any, time: int, again: bool = False) -> None:
-        """The same, with a label in the place of that of the current record."""
+        """Like `_joined`, with a label that replaces the label of the current record."""
         task = self._task
         before, task.label = task.label, label
         try:

@@ -1,4 +1,4 @@
-"""The operators behind joins without windows: functions of two keyed streams, with state and timers."""
+"""The operators for joins without windows: functions of two keyed streams, with state and timers."""
 
 from __future__ import annotations
 
@@ -18,22 +18,23 @@ from .totals import moment
 from .windowstate import SIDES, SIGN, Values, wrapped_sides
 
 FIRST, (LEFT, RIGHT) = BEGIN_OF_TIME, SIDES
-FLAGGED = SIGN  # a bit in the numbers of values: of a revision in a plain table join, and of a joined value in an as-of join
+FLAGGED = SIGN  # marks a revision in a table join, or a joined value in an as-of join
 IS_REVISION, IS_REQUESTED = 1, 2  # flags in the second byte of a provisional value that waits for a table
-REVISE, JOIN = "revise:", "join:"  # how the names of timers begin
-STEPS = 8  # in which the values of an interval are given up
+REVISE, JOIN = "revise:", "join:"  # prefixes of timer names
+STEPS = 8  # the values of an interval are discarded in this many steps
 REMEMBERED_MISSES = 4096
 
 
 class IntervalJoin(Joining):
-    """Joins values of a key whose times are not too far apart. Each is kept until data time says that no partner can come. A left
-    value without a partner is emitted by the watermark, and withdrawn if a partner comes after all.
+    """Joins values of a key whose timestamps are within an interval of each other. Each value is stored until data time shows
+    that no partner can arrive. A left value without a partner is emitted when the watermark passes its interval, and is withdrawn
+    if a partner arrives after all.
 
     A provisional value is kept among the others. Its withdrawal removes it, and withdraws its pairs."""
 
     def __init__(self, join: Join, lower: int, upper: int) -> None:
         super().__init__(join)
-        self._bounds = (lower, upper), (-upper, -lower)  # of the other stream's times around those of each
+        self._bounds = (lower, upper), (-upper, -lower)  # for each side, the range of its partners' times
 
     def definition(self) -> job.OperatorDefinition:
         (lower, upper), join = self._bounds[0], self._join
@@ -45,14 +46,15 @@ class IntervalJoin(Joining):
     def _open_states(self, runtime_context: RuntimeContext) -> None:
         declare, (lower, upper) = runtime_context.get_map_state, self._bounds[0]
         self._kept = [Values(declare, type_, name) for type_, name in zip(self._join.types, SIDES)]
-        self._alone = Values(declare, bool, "unmatched") if self._join.left else None  # the places of left values
+        self._alone = Values(declare, bool, "unmatched") if self._join.left else None  # the left values without a partner
         self._strict = self._task is not None and self._task.strict
         self._step = 1 if self._join.left or self._strict else max((upper - lower) // STEPS, 1)
 
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
         until_final = self._strict or self._inputs.expected
-        self._spans = [max(upper, 0) if until_final else upper for _, upper in self._bounds]  # after which values expire
+        # how long after its time a value expires
+        self._spans = [max(upper, 0) if until_final else upper for _, upper in self._bounds]
         self._lives = self._spans[:]  # how long they are kept
         if self._inputs.expected and self._join.left:  # a left value may have to find out whether it has another partner
             self._lives[1] += self._spans[0]
@@ -72,14 +74,14 @@ class IntervalJoin(Joining):
         if admitted.outdated:
             return
         if (time < clock.data_time if self._strict else max(time, time + upper) <= clock.data_time) or admitted.late:
-            return self._late(value, time, "its interval is over")
+            return self._late(value, time, "its interval has ended")
         if results.stale:
             results.stale.clear()
         if admitted.replaced:
             self._take_back(admitted.replaced)
         others = self._kept[1 - side].items(time + lower, time + upper + 1)
         unmatched, number = self._alone is not None and side == 0 and not others, 0
-        replacing: Sequence[tuple[int, int]] = ()  # the places of left values whose results without a partner are withdrawn
+        replacing: Sequence[tuple[int, int]] = ()  # the left values whose unmatched results are withdrawn
         if side and others and self._alone is not None:
             replacing = [(at, left) for at, left, _ in others if self._take_unmatched(at, left)]
         if self._strict or time + self._spans[side] > clock.data_time or admitted.provisional:  # others may come
@@ -93,10 +95,10 @@ class IntervalJoin(Joining):
                 self._leave_alone(time, number, promptly=admitted.provisional is not None)
         elif unmatched:
             self._joined_with(PLAIN, value, None, time)
-        elif replacing:  # its pairs get stamps, whose origins must differ from those of other values of its time
+        elif replacing:  # its pairs get stamps, whose origins must differ from others of that time
             number = self._task.copy.arrival()
         if self._alone is not None and max(time, time + upper) <= reached and not self._strict:
-            self._note_behind(time, "left values that were put out without a partner")
+            self._note_behind(time, "left values that were emitted without a partner")
         labeled = label is not None or replacing or self._inputs.exist and results.stamps
         for at, other_number, other in others:
             left, right = (value, other) if side == 0 else (other, value)
@@ -118,7 +120,8 @@ class IntervalJoin(Joining):
 
     def _leave_alone(self, time: int, number: int, promptly: bool) -> None:
         """Notes that a left value has no partner. If the watermark has passed it, `promptly` says whether to emit it at the end
-        of the batch. Otherwise its partner is probably in the same backlog, so it waits as long as a value of now would."""
+        of the batch. Otherwise its partner is probably in the same backlog, so it waits as long as a value at the current
+        watermark would."""
         reached = self._time.reached
         self._alone.add(time, number, True)  # type: ignore[union-attr]
         if time + self._spans[0] > reached:
@@ -129,7 +132,7 @@ class IntervalJoin(Joining):
             self._wake(reached + max(self._bounds[0][1], 1), reached)
 
     def _take_unmatched(self, time: int, number: int) -> bool:
-        """Makes sure that a left value does not stand without a partner, and reports whether that needed a withdrawal."""
+        """Removes a left value's status as unmatched, and reports whether an emitted result had to be withdrawn."""
         alone: Any = self._alone
         fired = self._results.stamps and time + self._spans[0] <= self._time.reached
         if not fired or (at := self._unmatched_at(time)) <= self._time.passed or alone.contains(time, number):
@@ -160,12 +163,12 @@ class IntervalJoin(Joining):
                     self._leave_alone(at, other, promptly=True)
 
     def _due(self, side: int, time: int) -> int:
-        """Returns when a value is given up: at a multiple of the step, so that not each value needs a timer."""
+        """Returns when a value is discarded. That is at a multiple of the step, so that not every value needs a timer."""
         return -(-(time + self._lives[side]) // self._step) * self._step
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
-        """Emits the left values whose wait is over, gives up what is over, and sets the timers for the earliest that are left:
-        so a new version with other bounds strands nothing."""
+        """Emits the left values whose wait has ended, discards expired values, and sets the timers for the earliest remaining
+        ones. A new version with different bounds thus leaves no value behind."""
         if self._inputs.exist:
             self._results.stale.clear()
             self._take_back(self._inputs.take_withdrawn(name))
@@ -188,7 +191,7 @@ class IntervalJoin(Joining):
             alone.remove_one(time, number)
             at, value = self._unmatched_at(time), self._kept[0].get(time, number)
             if domain is not DATA_TIME and at <= self._time.passed:
-                at = max(at, through)  # if the interval has become shorter, its own time would be late further on
+                at = max(at, through)  # with a shorter interval, the value's own time would be late downstream
             if self._results.may_change(at):
                 self._joined_with(self._results.label((time, number, 0, -1), False), value, None, at)
             else:
@@ -198,8 +201,8 @@ class IntervalJoin(Joining):
 class TableJoin(Joining):
     """Joins each value with the newest row of its key. While the table is read, at the start of each attempt, the values wait.
 
-    The result of a provisional value has that value's stamp, so its withdrawal simply passes. A provisional row stays among the
-    provisional inputs until another row replaces it, because the table does not hold data time."""
+    The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional
+    row stays among the provisional inputs until another row replaces it, because the table does not hold back data time."""
 
     waits_for_tables = True
 
@@ -210,7 +213,7 @@ class TableJoin(Joining):
         value_type, row_type = self._join.types
         self._waiting = Values(runtime_context.get_map_state, value_type, LEFT)
         self._row = runtime_context.get_map_state(MapStateDescriptor(RIGHT, row_type, key_type=bool))  # with the one entry True
-        self._misses: set[Any] = set()  # some recent keys whose values have found no row; it only serves a notice
+        self._misses: set[Any] = set()  # recent keys whose values found no row, used only for a warning
         self._former_waiting = Values(self._operator.former_state, value_type, "waiting")
         self._former_row = self._operator.former_state(ValueStateDescriptor("row", row_type))
 
@@ -233,7 +236,9 @@ class TableJoin(Joining):
         self._waiting.append(time, value, FLAGGED if revision else 0)
 
     def _note_origin(self, label: Label | None) -> bool:
-        """Remembers whose withdrawal deletes the current row, in the place of the row before it. False: the row is outdated."""
+        """Records the origin whose withdrawal deletes the current row, replacing that of the previous row. Returns False if the
+        row is outdated.
+        """
         stamp, former = label and label.stamp, self._inputs.between(END_OF_TIME, END_OF_TIME)
         if stamp and former and former[0].origin == stamp.origin and former[0].version > stamp.version:
             return False
@@ -291,7 +296,7 @@ class TableJoin(Joining):
             self._joined_with(label, value, row, time)
 
     def _convert(self) -> None:
-        """Moves what the key has in the states of earlier releases to today's."""
+        """Moves the key's data from the states of earlier releases to the current states."""
         if self._former_row is not None and (row := self._former_row.value()) is not None:
             self._row.put(True, row)
             self._former_row.clear()
@@ -299,8 +304,8 @@ class TableJoin(Joining):
 
 
 class TableJoinAsOf(Joining):
-    """Joins each value with the row that its key had at the time of the value, once the watermark has reached that time. If
-    data time has not, the value stays, flagged, and is joined again when its row changes."""
+    """Joins each value with the row that its key had at the time of the value, once the watermark has reached that time. If data
+    time has not reached it yet, the value stays in state with a flag, and is joined again if its row changes."""
 
     def definition(self) -> job.OperatorDefinition:
         return _table_definition(job.OPERATOR_KIND_TABLE_JOIN_AS_OF, self._join)
@@ -309,7 +314,7 @@ class TableJoinAsOf(Joining):
         (value_type, row_type), declare, former = self._join.types, runtime_context.get_map_state, self._operator.former_state
         self._waiting = Values(declare, value_type, LEFT)
         versions = list if row_type in UNTYPED else list[row_type]  # type: ignore[valid-type]
-        self._rows = Values(declare, versions, RIGHT)  # each is a list of one row, or of none where the key was deleted
+        self._rows = Values(declare, versions, RIGHT)  # each version is a list of one row, or empty after a deletion
         self._former_waiting = Values(former, value_type, "waiting")
         self._former_rows, self._former_deleted = Values(former, row_type, "rows"), Values(former, bool, "deleted")
         self._has_former = any(values.exists() for values in (self._former_waiting, self._former_rows, self._former_deleted))
@@ -321,7 +326,7 @@ class TableJoinAsOf(Joining):
         if admitted.outdated:
             return
         if time <= self._time.data_time or admitted.late:
-            return self._late(value, time, "the row of its time may be gone")
+            return self._late(value, time, "the table row for its time may already be discarded")
         number = self._waiting.next_number(time)
         self._waiting.add(time, number, value)
         if admitted.provisional:
@@ -329,14 +334,14 @@ class TableJoinAsOf(Joining):
         self._wake(time, reached)
         if time <= reached and admitted.provisional:
             self._join_one(time, number, value, label is not None and label.revision)
-        elif time <= reached:  # the row of its time may be in the same backlog, so it waits for whichever time moves first
+        elif time <= reached:  # its row may be in the same backlog, so wait for either time to advance
             self._time.set_timer(TimeDomain.EVENT_TIME, min(reached + 1, END_OF_TIME), f"{JOIN}{time}")
             self._note_behind(time, "results that were made with older rows")
         if self._results.stale:
             self._results.end()
 
     def _admit(self, label: Label, time: int) -> Admission:
-        """Looks at the current value, and takes back its earlier versions."""
+        """Classifies the current value, and withdraws its earlier versions."""
         self._results.stale.clear()
         admitted = self._inputs.admit(label, time)
         self._take_back(admitted.replaced)
@@ -362,20 +367,20 @@ class TableJoinAsOf(Joining):
             self._note_late_row(time)
             self._give_up(self._time.data_time)
         else:
-            self._wake(time, self._time.reached)  # to give up the one before
+            self._wake(time, self._time.reached)  # to discard the previous row
         if self._results.stale:
             self._results.end()
 
     def _note_late_row(self, time: int) -> None:
         if "late-row" not in self._tally.notices:
             self._tally.notice("late-row", (
-                f"a row of {moment(time)} came after the values up to {moment(self._time.data_time)} had been joined for good. "
-                "Those of its key since then were joined without it, and are not revised. To wait for such rows, raise the "
+                f"a row of {moment(time)} arrived after the results up to {moment(self._time.data_time)} had become final. "
+                "The later values of its key were joined without it, and are not revised. To wait for such rows, raise the "
                 "out-of-orderness of the table's source"
             ))
 
     def _row_changed(self, time: int) -> None:
-        """Asks to revise the results of the values for which the row of a time counts."""
+        """Schedules a revision of the values that are joined with the row version at a time."""
         end = self._time.reached + 1
         if time >= end or not self._task.withdraws:
             return
@@ -412,7 +417,7 @@ class TableJoinAsOf(Joining):
             self._results.end()
 
     def _reach(self, time: int) -> None:
-        """Joins the values of a time. If data time has passed it, it gives up all that is not needed for later values."""
+        """Joins the values with one timestamp. If data time has passed it, discards everything that later values do not need."""
         if time > self._time.data_time:
             self._join_all(time, time)
             self._time.set_timer(DATA_TIME, time, "")
@@ -421,7 +426,7 @@ class TableJoinAsOf(Joining):
             self._give_up(time)
 
     def _join_all(self, first: int, last: int, again: bool = False) -> None:
-        """Joins the values of some times that wait, and with `again` those that have been joined too."""
+        """Joins the waiting values in a range of time. With `again`, it also joins those that have already been joined."""
         for time, number, value in self._waiting.items(first, last + 1):
             if number < FLAGGED:
                 self._join_one(time, number, value, again)
@@ -455,12 +460,12 @@ class TableJoinAsOf(Joining):
         return None if version is None else next(iter(self._rows.get(*version)), None)
 
     def _give_up(self, horizon: int) -> None:
-        """Keeps only the newest version up to a time, and not even that one if it is a deletion."""
+        """Discards all versions of the row up to a time, except the newest. It discards the newest too if that is a deletion."""
         if (newest := self._rows.last_place(horizon + 1)) is not None:
             self._rows.remove(FIRST, newest[0] if self._rows.get(*newest) else newest[0] + 1)
 
     def _convert(self) -> None:
-        """Moves what the key has in the states of earlier releases to today's."""
+        """Moves the key's data from the states of earlier releases to the current states."""
         if not self._has_former:
             return
         _move(self._former_waiting, self._waiting)

@@ -21,9 +21,9 @@ Process = Callable[[Any, str], S]
 
 
 def join_of(function: Any, how: str, types: tuple[Any, Any], late: OutputTag | None = None) -> Join:
-    """Refuses what cannot be."""
+    """Validates the settings of a join, and returns them."""
     if how not in ("inner", "left"):
-        raise JobProgramError(f'a join is "inner" or "left", and not {how!r}')
+        raise JobProgramError(f'how must be "inner" or "left", not {how!r}')
     if not callable(function):
         raise JobProgramError(f"a join needs a function of two values, not {function!r}")
     if is_async(function):
@@ -33,7 +33,7 @@ def join_of(function: Any, how: str, types: tuple[Any, Any], late: OutputTag | N
 
 
 class JoinedStreams(Generic[S]):
-    """Two streams with keys whose values are joined where they are in the same window."""
+    """Two keyed streams whose values are joined if they are in the same window."""
 
     def __init__(self, process: Process[S], types: tuple[Any, Any], how: str) -> None:
         self._process, self._types, self._how = process, types, how
@@ -59,7 +59,7 @@ class JoinedWindows(Generic[S]):
 
     def apply(self, function: Callable[[Any, Any], Any], uid: str = "") -> S:
         """Calls a function with each pair of values of a key and a window. It returns one value, or yields any number. With
-        how="left" a value of the first stream without a partner comes with None."""
+        how="left" a value of the first stream without a partner is paired with None."""
         join = join_of(function, self._streams._how, self._streams._types)
         operator = operator_of(dataclasses.replace(self._plan, join=join))
         operator.__name__ = getattr(function, "__name__", "join").replace("<lambda>", "window")
@@ -67,7 +67,7 @@ class JoinedWindows(Generic[S]):
 
 
 class IntervalJoined(Generic[S]):
-    """Two streams with keys whose values are joined where their times are near to each other."""
+    """Two keyed streams whose values are joined if their timestamps are close to each other."""
 
     def __init__(
         self, process: Process[S], types: tuple[Any, Any], how: str, bounds: tuple[int, int] | None = None,

@@ -23,8 +23,9 @@ from .kafkareader import Reader
 from .offsets import KafkaOffsetsInitializer
 
 DISCOVERY, COMMIT = "partition.discovery.interval.ms", "commit.offsets.on.checkpoint"
-SHOWN = ("bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level", "format")  # no secrets: they go into the log
-QUEUE_BACKOFF_MS = 10  # librdkafka's own second lets it fetch only one full queue a second, about 100,000 records
+# no secrets, because these go into the log
+SHOWN = ("bootstrap.servers", "group.id", "auto.offset.reset", "isolation.level", "format")
+QUEUE_BACKOFF_MS = 10  # the default of 1 s allows only about 100,000 records a second
 RESET = {
     "latest": "latest", "largest": "latest", "end": "latest", "earliest": "earliest", "smallest": "earliest",
     "beginning": "earliest", "none": "none", "error": "none",
@@ -40,14 +41,14 @@ class KafkaSource:
     """Reads one topic, several, or with `topic_pattern` all topics whose whole name matches a regular expression.
 
     `properties` are librdkafka's, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
-    isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job
-    without a checkpoint starts at `starting_offsets`, by default at the committed offsets of the group, else where
-    auto.offset.reset says; the table of a join starts at the earliest offsets. With `bounded` it ends there, and the job is
-    FINISHED.
+    isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job without
+    a checkpoint starts at `starting_offsets`, by default at the committed offsets of the group, else where auto.offset.reset
+    says; the table of a join starts at the earliest offsets. `bounded` gives the offsets at which the source ends, and the job is
+    then FINISHED.
 
-    With `on_nodes` the nodes read it, and the program gets the records from them, so it need not reach Kafka. The properties
-    are then for the nodes, as those of an exactly-once sink are: they name no files, and may refer to secrets. Such a source
-    cannot be followed by `key_by_co_partitioned`.
+    With `on_nodes`, the nodes read the source and pass the records to the program, which then needs no access to Kafka. The nodes
+    then use the properties, as for an exactly-once sink, so the properties cannot name files but may refer to secrets. Such a
+    source cannot be followed by `key_by_co_partitioned`.
 
     With a `format`, such as Registry(url) or Debezium(), the nodes read it too, and decode its records to rows. `event_time` then
     names the column with the timestamp of each record."""
@@ -74,7 +75,8 @@ class KafkaSource:
         self.on_nodes = on_nodes or "format" in given
         self.properties = {"isolation.level": "read_committed", "auto.offset.reset": "latest"} | given
         self._told_reset = "auto.offset.reset" in given
-        self.default_offsets: KafkaOffsetsInitializer | None = None  # count in place of the group's, without starting_offsets
+        # used instead of the group's offsets if starting_offsets is unset
+        self.default_offsets: KafkaOffsetsInitializer | None = None
 
     def as_table(self) -> KafkaSource:
         """Returns the source for the table of a join, which needs all rows: it starts at the earliest offsets, unless the program
@@ -88,11 +90,11 @@ class KafkaSource:
         return table
 
     def spec(self) -> job.SourceSpec:
-        """Its part of the job's specification."""
+        """Returns the source's part of the job's specification."""
         named = bool(self.topics) != bool(self.topic_pattern) and "" not in self.topics
         if not named or not self.properties.get("bootstrap.servers"):
             raise JobProgramError("a Kafka source needs a topic (or a topic_pattern) and bootstrap.servers")
-        if not self.on_nodes:  # else they judge the properties
+        if not self.on_nodes:  # otherwise the nodes validate the properties
             check(f"the Kafka source of {self.name}", self.properties)
         elif functions := [name for name, value in self.properties.items() if callable(value)]:
             raise JobProgramError(f"nodes cannot call {functions[0]} of the Kafka source of {self.name}; it runs on the nodes")
@@ -100,7 +102,7 @@ class KafkaSource:
             if name in self.properties and self.properties[name] != value:
                 raise JobProgramError(f"the source sets {name} itself; remove it")
         if (reset := self.properties["auto.offset.reset"]) not in RESET:
-            raise JobProgramError(f"auto.offset.reset is {reset!r} and must be latest, earliest or none")
+            raise JobProgramError(f"auto.offset.reset is {reset!r}, but must be latest, earliest or none")
         shown = {name: self.properties[name] for name in SHOWN if name in self.properties}
         for offsets, prefix in ((self.starting_offsets, "scan.startup"), (self.bounded, "scan.bounded")):
             if offsets is not None:
@@ -108,7 +110,7 @@ class KafkaSource:
                 shown.update(offsets.shown(prefix))
         interval = self.properties.get(DISCOVERY, "30000")
         if not interval.removeprefix("-").isdecimal():
-            raise JobProgramError(f"{DISCOVERY} is {interval!r} and must be a whole number of ms")
+            raise JobProgramError(f"{DISCOVERY} is {interval!r}, but must be a whole number of ms")
         if not self.on_nodes:
             accepted("a Kafka source", Consumer, self.config(Outage(self.name)))
             accepted("a Kafka source", AdminClient, self.connection(Outage(self.name)))
@@ -118,15 +120,17 @@ class KafkaSource:
         )
 
     def connection(self, outage: Outage) -> dict[str, Any]:
-        """What librdkafka is given to ask questions. An AdminClient would create the topics that it asks for."""
+        """Returns librdkafka's configuration for metadata requests. By default an AdminClient would create the topics that it
+        asks about.
+        """
         given = {name: value for name, value in understood(self.properties).items() if name not in (DISCOVERY, COMMIT)}
         for name in ("auto.offset.reset", "isolation.level", "group.id"):
             given.pop(name, None)  # of consumers only
         return {"log_level": 3} | given | {"allow.auto.create.topics": False} | outage.callbacks(given)
 
     def config(self, outage: Outage) -> dict[str, Any]:
-        """What librdkafka is given to read. Its own idea of where to start or what to commit must never take effect. It wants a
-        group, which nobody joins."""
+        """Returns librdkafka's configuration for reading. The consumer must never choose start offsets or commit by itself.
+        librdkafka requires a group id, but the consumer never joins that group."""
         return {"fetch.queue.backoff.ms": QUEUE_BACKOFF_MS} | self.connection(outage) | {
             "log_level": self.properties.get("log_level", 4),
             "group.id": self.properties.get("group.id", "holdfast"), "isolation.level": self.properties["isolation.level"],
@@ -135,7 +139,7 @@ class KafkaSource:
         }
 
     def discover(self, ask: pb.DiscoverSplits, stopped: threading.Event) -> list[pb.Split] | None:
-        """The splits that DiscoverSplits asks for (4.1); None if the stream ended first."""
+        """Returns the splits that DiscoverSplits asks for (4.1), or None if the stream ends first."""
         try:
             with closing(Client(self, stopped, ask.operator_uid)) as client:
                 return self._splits(client, ask)
@@ -154,7 +158,7 @@ class KafkaSource:
         if ask.resolve_offsets and self.starting_offsets and ask.known and not ask.request_id:
             client.log.warning(
                 "the starting offsets of the source %s are not used: the job begins from the positions of a checkpoint or "
-                "savepoint. For others give the source a new uid (docs/kafka.md)", ask.operator_uid,
+                "savepoint. To start elsewhere, give the source a new uid (docs/kafka.md)", ask.operator_uid,
             )
         if ask.resolve_offsets:
             known = {(split.topic, split.partition) for split in ask.known}
@@ -164,11 +168,11 @@ class KafkaSource:
         return splits
 
     def created_topics(self) -> list[pb.CreatedTopic]:
-        """The topics that `discover` has created (4.12)."""
+        """Returns the topics that `discover` has created (4.12)."""
         return []
 
     def set_created_topics(self, ids: Collection[bytes]) -> None:
-        """Takes the ids of the topics whose records may be deleted. A plain source deletes none."""
+        """Sets the ids of the topics whose records may be deleted. A plain source deletes none."""
 
     def open(
         self, uid: str, splits: list[pb.Split], checkpoints: bool, stopped: threading.Event, accept_gap: bool = False
@@ -198,5 +202,5 @@ class KafkaSource:
 
     @property
     def reset(self) -> str:
-        """auto.offset.reset, by the name that Java has for it."""
+        """Returns auto.offset.reset under the name that Java uses for its value."""
         return RESET[self.properties["auto.offset.reset"]]

@@ -1,4 +1,4 @@
-"""Asks a Kafka cluster what a source has to know before it reads, and waits while nobody answers."""
+"""Requests from a Kafka cluster the metadata and offsets that a source needs, and waits while no broker answers."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ from .positions import Split
 T = TypeVar("T")
 Futures = dict[Any, concurrent.futures.Future[Any]]
 
-FIRST_PATIENCE = 2.0  # s for the first question; it grows up to the time-outs of the properties
+FIRST_PATIENCE = 2.0  # seconds for the first request; grows up to the configured timeouts
 LOOK_EVERY = 0.05  # s
-MISSING_FOR = 5.0  # s until an unknown topic counts as missing: a new one takes a moment to be known everywhere
-HAS_TOPIC_IDS = libversion()[1] >= 0x02040000  # before that, asking for them may crash the process
+MISSING_FOR = 5.0  # seconds until an unknown topic counts as missing, since a new one spreads slowly
+HAS_TOPIC_IDS = libversion()[1] >= 0x02040000  # in older versions, requesting topic ids may crash the process
 PERMANENT = (
     KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.GROUP_AUTHORIZATION_FAILED, KafkaError._INVALID_ARG,
     KafkaError.TOPIC_EXCEPTION, KafkaError._UNSUPPORTED_FEATURE,
@@ -48,21 +48,21 @@ INTERNAL_TOPICS = {"__consumer_offsets", "__transaction_state", "__share_group_s
 
 
 class Offset(NamedTuple):
-    """An offset, and the leader epoch of what is there; -1: unknown."""
+    """An offset with its leader epoch, which is -1 if unknown."""
 
     at: int
     epoch: int
 
 
 class Topic(NamedTuple):
-    """A topic as it is now."""
+    """The current state of a topic."""
 
     partitions: int
     id: bytes  # empty: unknown
 
 
 class Source(Protocol):
-    """What a client has to know of its source."""
+    """The part of a source that a Client uses."""
 
     topics: list[str]
     topic_pattern: str
@@ -86,8 +86,8 @@ class Source(Protocol):
 
 
 class Client:
-    """Its methods wait until there is an answer. They raise Gone once nobody waits for that, and Failure where asking again
-    does not help."""
+    """Sends requests to Kafka. Its methods wait until there is an answer. They raise Gone if the answer is not needed any more,
+    and Failure if retrying cannot help."""
 
     def __init__(self, source: Source, stopped: threading.Event, uid: str) -> None:
         self.source, self.stopped, self.uid = source, stopped, uid
@@ -98,17 +98,17 @@ class Client:
         self._admin = connect(AdminClient, source.connection(self.outage), self.outage, stopped)
         self._patience, self._limit = FIRST_PATIENCE, patience(source.properties)
         self._missing, self._asleep = 0.0, 0
-        self.without_group = False  # what the group has committed is of an earlier job
+        self.without_group = False  # the group's offsets belong to an earlier job
         self.ends: dict[Split, int] = {}  # high watermarks, as they were last seen
         self._topics: dict[str, Topic] = {}
         self._topic = source.name  # that is asked for
-        self._refreshing: set[str] = set()  # topics whose leaders are asked for
+        self._refreshing: set[str] = set()  # topics whose leaders are being requested
         self._using = threading.Condition()  # guards `_refreshing` and `_closed` against the callbacks of librdkafka's thread
         self._closed = False
 
     def close(self) -> None:
-        """Destroys the AdminClient in this thread. Left to the collector, it could be destroyed in one of its own callbacks or
-        while Python exits, and would then wait for its thread for ever."""
+        """Destroys the AdminClient in this thread. If it were left to the garbage collector, it could be destroyed in one of its
+        own callbacks or while Python exits, and would then wait for its thread for ever."""
         with self._using:
             self._closed = True
             self._using.wait_for(lambda: not self._refreshing)
@@ -117,7 +117,7 @@ class Client:
         del self._admin
 
     def ask(self, question: Callable[..., T], *args: Any) -> T:
-        """Asks again until there is an answer, or an error that will not change."""
+        """Repeats a request until it succeeds or fails permanently."""
         self._missing = 0.0
         while not self.stopped.is_set():
             self._admin.poll(0)
@@ -132,7 +132,7 @@ class Client:
         raise Gone
 
     def judge(self, error: KafkaError) -> None:
-        """Raises an error that asking again does not fix."""
+        """Raises the error if retrying cannot fix it."""
         if error.code() in UNKNOWN:
             self._missing = self._missing or time.monotonic()
             if time.monotonic() - self._missing > MISSING_FOR:
@@ -147,7 +147,7 @@ class Client:
             self.outage.check()
 
     def results(self, futures: Futures) -> dict[Any, Any]:
-        """The results of an AdminClient by their keys. KafkaException: one of them is an error."""
+        """Returns the results of an AdminClient by their keys. Raises KafkaException if any of them is an error."""
         found = {}
         for key, future in futures.items():
             while not future.done():
@@ -161,7 +161,7 @@ class Client:
     # Topics
 
     def topics(self) -> dict[str, Topic]:
-        """The topics of the source."""
+        """Returns the topics of the source."""
         if not self.source.topic_pattern:
             return self.look_at(self.source.topics)
         pattern = re.compile(self.source.topic_pattern)
@@ -172,7 +172,7 @@ class Client:
         })
 
     def look_at(self, names: Iterable[str]) -> dict[str, Topic]:
-        """Topics that have to be there."""
+        """Returns the metadata of topics that must exist."""
         counts = {}
         for name in names:
             self._topic = name
@@ -196,7 +196,9 @@ class Client:
         return len(found.partitions)
 
     def _ids(self, names: list[str]) -> dict[str, bytes]:
-        """The ids of topics. Some services have none, or do not tell them; then positions are compared by their range."""
+        """Returns the ids of topics. Some services have no ids or do not report them. Positions are then checked only against the
+        range of offsets.
+        """
         try:
             return {name: topic_id(topic) for name, topic in self.results(self.describe(names)).items()}
         except KafkaException as error:
@@ -204,7 +206,7 @@ class Client:
             return {}
 
     def describe(self, names: Collection[str], patience: float = 0.0) -> Futures:
-        """The descriptions of topics, as what is still to come."""
+        """Requests the descriptions of topics, and returns futures."""
         if not HAS_TOPIC_IDS or not names:
             return {}
         return self._admin.describe_topics(TopicCollection(list(names)), request_timeout=patience or self._patience)
@@ -212,8 +214,8 @@ class Client:
     # Offsets
 
     def offsets(self, splits: Iterable[pb.Split], spec: OffsetSpec, committed: bool = False) -> dict[Split, Offset]:
-        """An offset of each split: its first one, its end, or one by time, which may be -1. `committed`: nothing after it may be
-        read yet with the isolation level of the source."""
+        """Returns an offset for each split: its first offset, its end, or the offset for a time, which may be -1. With
+        `committed`, the end is the last offset that the source's isolation level allows it to read."""
         names = [(split.topic, split.partition) for split in splits]
         return self.ask(self._offsets, names, spec, committed) if names else {}
 
@@ -225,11 +227,11 @@ class Client:
     def _offsets(self, names: list[Split], spec: OffsetSpec, committed: bool) -> dict[Split, Offset]:
         found = self.results(self.listed(names, spec, committed))
         if any(answer.offset == OFFSET_INVALID for answer in found.values()):
-            raise KafkaException(KafkaError(KafkaError._TIMED_OUT))  # of which the AdminClient makes no error
+            raise KafkaException(KafkaError(KafkaError._TIMED_OUT))  # the AdminClient reports no error for this
         return {name: Offset(a.offset, -1 if a.leader_epoch is None else a.leader_epoch) for name, a in found.items()}
 
     def listed(self, names: Iterable[Split], spec: OffsetSpec, committed: bool = False, patience: float = 0.0) -> Futures:
-        """The same as what is still to come."""
+        """Like `offsets`, but returns futures."""
         isolated = committed and self.source.properties["isolation.level"] == "read_committed"
         answers = self._admin.list_offsets(
             {TopicPartition(*name): spec for name in names}, request_timeout=patience or self._patience,
@@ -240,8 +242,8 @@ class Client:
         return {(p.topic, p.partition): answer for p, answer in answers.items()}
 
     def _listed(self, topic: str, answer: concurrent.futures.Future[Any]) -> None:
-        """An AdminClient asks the leaders that it remembers, with their epochs, whatever they answer: after an election it would
-        fail for a quarter of an hour. A question for the topic's metadata makes it remember others."""
+        """An AdminClient keeps asking the leaders that it remembers, with their epochs, whatever they answer. After an election,
+        it would fail for a quarter of an hour. Requesting the topic's metadata makes it learn the new leaders."""
         failed = answer.exception() is not None or answer.result().offset == OFFSET_INVALID
         with self._using:
             if failed and topic not in self._refreshing and not (self.stopped.is_set() or self._closed):
@@ -259,11 +261,13 @@ class Client:
                 self._using.notify_all()
 
     def _committed(self, splits: list[pb.Split]) -> dict[Split, Offset]:
-        """The offsets of the group, where it has some. An AdminClient crashes if the coordinator has moved."""
+        """Returns the group's committed offsets, for the partitions that have one. An AdminClient would crash if the coordinator
+        has moved.
+        """
         config = self.source.config(self.outage)
         if self._asleep > 1:
-            # A coordinator may wait for ever until something is written to its partition, if it is asked for offsets that no
-            # transaction is about to change (stateserver/connector/kafka/DESIGN.md).
+            # If a coordinator is asked for offsets that no transaction is about to change, it may wait forever for a write to its
+            # partition (stateserver/connector/kafka/DESIGN.md).
             config["isolation.level"] = "read_uncommitted"
         consumer = connect(Consumer, config, self.outage, self.stopped)
         wanted = [TopicPartition(split.topic, split.partition) for split in splits]
@@ -271,7 +275,7 @@ class Client:
             found = consumer.committed(wanted, timeout=self._patience)
         except KafkaException as error:
             if error.args[0].code() == KafkaError.GROUP_ID_NOT_FOUND:
-                return {}  # a group that nobody used has committed nothing
+                return {}  # an unused group has committed nothing
             self._asleep += error.args[0].code() in (KafkaError.NOT_COORDINATOR, KafkaError._TIMED_OUT)
             raise
         finally:
@@ -282,11 +286,11 @@ class Client:
         return {(p.topic, p.partition): Offset(p.offset, -1 if p.leader_epoch is None else p.leader_epoch) for p in found}
 
     def _counts(self, wanted: KafkaOffsetsInitializer) -> bool:
-        """Whether what the group has committed says where this job begins."""
+        """Reports whether the group's committed offsets determine where this job begins."""
         return not self.without_group or wanted.reset == "none"
 
     def _asked(self, splits: list[pb.Split], wanted: KafkaOffsetsInitializer) -> dict[Split, Offset]:
-        """The offsets that do not follow from the bounds of a partition."""
+        """Fetches the offsets that cannot be derived from the bounds of a partition."""
         found: dict[Split, Offset] = {}
         if wanted.mode == "timestamp":
             found = self.offsets(splits, OffsetSpec.for_timestamp(wanted.millis))
@@ -296,7 +300,7 @@ class Client:
         return found | {name: Offset(at, -1) for name, at in wanted.named.items()}
 
     def find(self, splits: list[pb.Split], to: job.SeekTarget) -> list[pb.Split]:
-        """Where a person moves the source: the splits that move, with their new starts."""
+        """Returns the splits that a user's seek moves, with their new start offsets."""
         kind = to.WhichOneof("to")
         wanted = {"earliest": KafkaOffsetsInitializer.earliest(), "time_ms": KafkaOffsetsInitializer.timestamp(to.time_ms)}.get(
             kind or "", KafkaOffsetsInitializer.latest()
@@ -311,7 +315,7 @@ class Client:
         return splits
 
     def set_starts(self, splits: list[pb.Split], at_first: bool = False, wanted: KafkaOffsetsInitializer | None = None) -> None:
-        """Gives splits their start offsets: `wanted`, those that the program wants, or their first ones."""
+        """Sets the start offsets of splits, either to the offsets in `wanted` or to their first offsets."""
         if not splits:
             return
         wanted = wanted or self.source.starting_offsets or self.source.default_offsets
@@ -344,18 +348,18 @@ class Client:
                 )
 
     def _start(self, split: pb.Split, offset: Offset) -> None:
-        """Lets a split begin at an offset of the present topic."""
+        """Starts a split at an offset of the current topic."""
         split.start_offset, split.topic_id, split.cluster_id = offset.at, self._topics[split.topic].id, self.cluster_id
         split.ClearField("leader_epoch")
         if offset.epoch >= 0:
             split.leader_epoch = offset.epoch
 
     def set_stops(self, splits: list[pb.Split]) -> None:
-        """Gives the splits of a bounded source the offsets at which they end."""
+        """Sets the stop offsets of a bounded source's splits."""
         wanted = self.source.bounded
         if wanted is None:
             return
-        named = {name: Offset(at, -1) for name, at in wanted.named.items()}  # the group's offsets say nothing of the end
+        named = {name: Offset(at, -1) for name, at in wanted.named.items()}  # the group's offsets say nothing about the end
         asked = named if wanted.mode == "specific-offsets" else self._asked(splits, wanted)
         lasts = self.offsets(splits, OffsetSpec.latest(), True)
         for split in splits:
@@ -365,8 +369,8 @@ class Client:
             split.stop_offset = asked.get(name, lasts[name]).at
 
     def compare(self, splits: list[pb.Split], accept_gap: bool = False) -> None:
-        """Looks whether the records from the start offsets on are still there. Raises a gap, or where it was accepted lets the
-        split start after it."""
+        """Checks that the records from the start offsets on still exist. Raises an error for a gap or, if the gap was accepted,
+        starts the split after it."""
         topics = self.look_at(dict.fromkeys(split.topic for split in splits))
         there = [split for split in splits if split.partition < topics[split.topic].partitions]
         firsts, ends = self.offsets(there, OffsetSpec.earliest()), self._ends(there)
@@ -382,13 +386,13 @@ class Client:
                 split.topic_id, split.cluster_id = found.id or split.topic_id, self.cluster_id or split.cluster_id
         self.pass_over(missing, accept_gap)
         named = self.source.bounded.named if self.source.bounded is not None else {}
-        for split, _ in missing:  # the log may be shorter than it was; an offset that the program names is waited for
+        for split, _ in missing:  # the log may have shrunk; an offset that the program names is awaited
             name = split.topic, split.partition
             if split.HasField("stop_offset") and name in ends and name not in named:
                 split.stop_offset = min(split.stop_offset, ends[name].at)
 
     def pass_over(self, missing: list[tuple[pb.Split, gaps.Gap]], accepted: bool) -> None:
-        """Raises the gaps of splits, or where a person has accepted them lets the splits start after them."""
+        """Raises an error for the gaps of splits or, if a user has accepted them, starts the splits after them."""
         if missing and not accepted:
             raise gaps.failure(*missing[0], len(missing) - 1)
         for split, gap in missing:
@@ -397,14 +401,14 @@ class Client:
 
 
 def topic_id(topic: Any) -> bytes:
-    """The 16 bytes of the id of a TopicDescription; none where the broker has no ids."""
+    """Returns the 16 bytes of the id in a TopicDescription, or no bytes if the broker has no ids."""
     id_ = topic.topic_id
     parts = (id_.get_most_significant_bits(), id_.get_least_significant_bits()) if id_ is not None else (0, 0)
     return struct.pack(">qq", *parts) if any(parts) else b""
 
 
 def patience(properties: Mapping[str, Any]) -> float:
-    """How long a question may take at most, in s."""
+    """Returns the maximum time for a request, in seconds."""
     for name in ("default.api.timeout.ms", "socket.timeout.ms", "request.timeout.ms"):
         if str(properties.get(name, "")).isdecimal():
             return max(int(properties[name]) / 1000, 0.01)

@@ -1,4 +1,4 @@
-"""Where partitions end, as their leaders have said a moment ago."""
+"""The end offsets of partitions, as their leaders have recently reported them."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from .kafkaclient import Client, Futures
 from .positions import Split
 
 ASK_EVERY = 0.5  # s
-PATIENCE = 2.0  # s; an AdminClient gives no answer before it has all of them, or this is over
-LASTS = 2.5  # s for which an answer counts
+PATIENCE = 2.0  # seconds; an AdminClient returns nothing until all answer or this expires
+LASTS = 2.5  # seconds for which an answer stays valid
 
 
 class Ends:
-    """What a fetch has said cannot tell that a partition has nothing: nothing comes of a broker that is away either, and nothing
-    is fetched while the program is behind. So this asks, once somebody wants to know."""
+    """Requests the end offsets of partitions, once they are needed. Fetch responses cannot show that a partition has no more
+    records, because a broker that is down sends nothing either, and nothing is fetched while the program is behind."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
         self._wanted = False
         self._asked = 0.0
         self._open: Futures = {}
-        self._known: dict[Split, tuple[int, float, float]] = {}  # with when it was asked for, and said
+        self._known: dict[Split, tuple[int, float, float]] = {}  # the end, with the times of the request and the answer
         self._described: Futures = {}
         self._partitions: dict[str, int] = {}  # by the topics
         self._grew = self._told = 0  # how often one of them has risen, and how often when `grown` was last called
 
     def ask(self, names: Collection[Split]) -> None:
-        """Asks if it is time to, and does not wait. It is for the thread of the poller."""
+        """Sends a request if one is due, without waiting. Only the poller's thread calls it."""
         if not self._wanted or not names or time.monotonic() - self._asked < ASK_EVERY:
             return
         if all(answer.done() for answer in self._open.values()):
@@ -56,7 +56,7 @@ class Ends:
             self._grew += before > 0
 
     def grown(self) -> bool:
-        """Whether a topic has got more partitions since the last call. It is for one thread."""
+        """Reports whether a topic has gained partitions since the last call. Only one thread may call it."""
         told, self._told = self._told, self._grew
         return told != self._told
 
@@ -67,6 +67,6 @@ class Ends:
             self._known.pop(name, None)
 
     def recent(self, since: float = 0.0) -> dict[Split, int]:
-        """The high watermarks that are known, and not older than a time.monotonic(). Any thread may ask."""
+        """Returns the known high watermarks that are not older than a time.monotonic() value. Any thread may call it."""
         self._wanted, now = True, time.monotonic()
         return {name: end for name, (end, asked, at) in self._known.copy().items() if now - at <= LASTS and asked >= since}

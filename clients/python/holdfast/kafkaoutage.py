@@ -1,4 +1,4 @@
-"""What the clients of Kafka do and say while it does not answer."""
+"""How the Kafka clients wait and log while Kafka does not answer."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ T = TypeVar("T")
 
 SAY_EVERY = 60.0  # s
 RETRY_EVERY = 0.25
-REFUSED_FOR = 10.0  # s until refused credentials are wrong: brokers refuse good ones while secrets are rotated
+REFUSED_FOR = 10.0  # seconds until a rejected login is final, since secrets may be rotating
 UNKNOWN = (KafkaError.UNKNOWN_TOPIC_OR_PART, KafkaError._UNKNOWN_TOPIC, KafkaError._UNKNOWN_PARTITION)
 log = logging.getLogger("holdfast.kafka")
 
 
 class Gone(Exception):
-    """Nobody waits for the answer any longer."""
+    """The answer is not needed any more."""
 
 
 def connect(make: Callable[[dict[str, Any]], T], config: dict[str, Any], outage: Outage, stopped: threading.Event) -> T:
-    """Makes a client of librdkafka. Newer ones wait for the first token of oauth_cb, and give up after 10 s."""
+    """Creates a librdkafka client. Newer versions wait for the first token from oauth_cb, and give up after 10 s."""
     while not stopped.is_set():
         try:
             return make(config)
@@ -39,9 +39,10 @@ def connect(make: Callable[[dict[str, Any]], T], config: dict[str, Any], outage:
 
 
 class Outage:
-    """One line at once, one a minute, and one when Kafka is back, for each client of it.
+    """Logs the outages of one Kafka client: one line at the start, one every minute, and one when Kafka is back.
 
-    librdkafka has it as its logger and its error_cb: by itself it writes a line for each try to connect, many a second."""
+    librdkafka uses it as its logger and its error_cb. By itself, librdkafka logs every connection attempt, many times a second.
+    """
 
     def __init__(self, where: str) -> None:
         self._where = where
@@ -52,17 +53,17 @@ class Outage:
         self._others: dict[str, float] = {}  # when lines of other kinds were last written
 
     def callbacks(self, properties: Mapping[str, Any]) -> dict[str, Any]:
-        """What librdkafka is given to tell it."""
+        """Returns the callbacks through which librdkafka reports to this object."""
         self._report, self._token = properties.get("error_cb"), properties.get("oauth_cb")
         return {"logger": self, "error_cb": self.error} | ({"oauth_cb": self.token} if self._token else {})
 
     def token(self, config: str) -> Any:
-        """The token of the program's oauth_cb. librdkafka would say nothing of its error."""
+        """Returns a token from the program's oauth_cb. librdkafka would not report that function's errors."""
         assert self._token is not None
         try:
             return self._token(config)
         except Exception as error:
-            self.failed(f"oauth_cb has no token: {error!r}")
+            self.failed(f"oauth_cb did not return a token: {error!r}")
             raise
 
     @property
@@ -70,7 +71,7 @@ class Outage:
         return self._since > 0
 
     def check(self) -> None:
-        """Raises that the credentials are wrong."""
+        """Raises an error if the credentials are wrong."""
         if self._refused and time.monotonic() - self._refused > REFUSED_FOR:
             raise Failure(f"Kafka refuses the credentials for {self._where}")
 
@@ -83,30 +84,30 @@ class Outage:
         self.remind()
 
     def remind(self) -> None:
-        """Says once a minute that it lasts."""
+        """Logs once a minute that the outage continues."""
         now = time.monotonic()
         if self._since and now - self._said >= SAY_EVERY:
             self._said = now
             log.warning("Kafka has not answered for %s for %d s: %s", self._where, now - self._since, self._why)
 
     def ended(self) -> None:
-        """There is an answer."""
+        """Notes that Kafka has answered again."""
         if self._since:
             log.info("Kafka answers again for %s, after %d s", self._where, time.monotonic() - self._since)
         self._since = self._refused = 0.0
 
     def error(self, error: KafkaError) -> None:
-        """Takes an error of a connection; librdkafka connects again by itself."""
+        """Handles a connection error. librdkafka reconnects by itself."""
         if error.code() == KafkaError._AUTHENTICATION:
             self._refused = self._refused or time.monotonic()
-        # _ALL_BROKERS_DOWN says less than the one before, and comes without any, too
+        # _ALL_BROKERS_DOWN says less than the previous error, and also comes without one
         if error.code() not in (KafkaError._ALL_BROKERS_DOWN, *UNKNOWN):
             self.failed(error.str())
         if self._report is not None:
             self._report(error)
 
     def log(self, level: int, text: str, *parts: str) -> None:
-        """Takes a line of librdkafka: its kind, the name of the client, and what happened."""
+        """Handles a log line from librdkafka: its kind, the name of the client, and the message."""
         now, kind = time.monotonic(), parts[0]
         if kind in ("FAIL", "ERROR"):
             level = logging.DEBUG  # `error` has it

@@ -1,4 +1,6 @@
-"""The properties that programs give to sources and sinks: those of librdkafka, and of Java's where people bring them along."""
+"""The properties that programs give to sources and sinks. They are librdkafka's, but names from the Java client are recognized
+too.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ RENAMED = {
     "ssl.truststore.certificates": "ssl.ca.pem", "ssl.keystore.certificate.chain": "ssl.certificate.pem",
     "ssl.keystore.key": "ssl.key.pem",
 }
-"""Java's and Flink's names of what has another one here."""
+"""Java's and Flink's names for properties that have another name here."""
 
 WITHOUT_EFFECT = {
     # The serializer and the deserializer are those of the stream.
@@ -43,7 +45,7 @@ WITHOUT_EFFECT = {
 
 _LOGIN = "it belongs to the Java client; write sasl.mechanism, sasl.username and sasl.password"
 _TOKENS = "it belongs to the Java client; give a function that returns tokens as oauth_cb"
-_PEM = "only PEM is read; name a file with the authorities in ssl.ca.location"
+_PEM = "only PEM is supported; name a file with the CA certificates in ssl.ca.location"
 REFUSED = {
     "sasl.jaas.config": _LOGIN, "sasl.login.class": _LOGIN, "sasl.client.callback.handler.class": _TOKENS,
     "sasl.login.callback.handler.class": _TOKENS, "ssl.truststore.location": _PEM, "ssl.truststore.password": _PEM,
@@ -51,14 +53,17 @@ REFUSED = {
     "ssl.keystore.type": "PKCS#12 is read from ssl.keystore.location, and PEM from ssl.certificate.location and ssl.key.location",
     "ssl.enabled.protocols": "OpenSSL chooses the protocol; set the minimum version in its configuration",
     "interceptor.classes": "it belongs to the Java client; use a function of the stream",
-    "partitioner.class": "it is Java's; write partitioner (murmur2_random is Java's default), or a partition into the records",
+    "partitioner.class": (
+        "it belongs to the Java client; write partitioner (murmur2_random is Java's default), or set each record's partition"
+    ),
     "partitioner.ignore.keys": "write partitioner=random",
 }
-"""What would change a result and cannot work here, with what to do instead."""
+"""Properties that would change a result and cannot work here, each with an alternative."""
 
 
 def texts(properties: Mapping[str, Any], rename: bool = True) -> dict[str, Any]:
-    """Properties as librdkafka writes them, by its names unless `rename` is false. Functions stay functions."""
+    """Converts property values to librdkafka's strings, and renames them unless `rename` is false. Functions are left unchanged.
+    """
     names = RENAMED if rename else {}
     return {names.get(name, name): value if callable(value) else _text(value) for name, value in properties.items()}
 
@@ -68,7 +73,7 @@ def _text(value: Any) -> str:
 
 
 def check(what: str, properties: Mapping[str, Any]) -> None:
-    """Raises what can never work, and names in one warning what has no effect."""
+    """Raises an error for properties that can never work, and logs one warning for those that have no effect."""
     for name, value in properties.items():
         if name in REFUSED:
             raise JobProgramError(f"{what} cannot have {name}: {REFUSED[name]}")
@@ -88,18 +93,18 @@ def has_no_effect(name: str) -> bool:
 
 
 def understood(properties: Mapping[str, Any]) -> dict[str, Any]:
-    """What librdkafka is given of them."""
+    """Returns the properties that are passed to librdkafka."""
     given = {name: value for name, value in properties.items() if not has_no_effect(name)}
     if token := given.pop("sasl.oauthbearer.token", ""):
         given["oauth_cb"] = lambda _: (token, time.time() + 3600)
     elif "sasl.oauthbearer.token.endpoint.url" in given and "oauth_cb" not in given:
-        given.setdefault("sasl.oauthbearer.method", "oidc")  # without which librdkafka asks nobody
+        given.setdefault("sasl.oauthbearer.method", "oidc")  # otherwise librdkafka requests no token
     return given
 
 
 def accepted(what: str, make: Callable[[dict[str, Any]], Any], config: dict[str, Any]) -> None:
-    """Asks librdkafka, which knows best what it accepts. It connects at once, which is nobody's concern here, and would wait for
-    the first token of oauth_cb."""
+    """Has librdkafka validate the properties. It connects immediately, which does not matter here, and would wait for the first
+    token from oauth_cb."""
     try:
         client = make({name: value for name, value in config.items() if name not in (*CALLBACKS, "logger")} | {"log_level": 0})
         getattr(client, "close", lambda: None)()

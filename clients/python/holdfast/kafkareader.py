@@ -24,11 +24,11 @@ from .poller import Batch
 from .positions import Split, has_one_topic, run_ends
 
 LOOK_EVERY = 0.1  # s
-WATCH_EVERY = 3.0  # s between two looks whether the topics are the same, and whether Kafka is back
-CONFIRM_WITHIN = 1.0  # s that a checkpoint waits for the ids of the topics
-BATCH_BYTES = 16 << 20  # that one poll takes, about
+WATCH_EVERY = 3.0  # seconds between checks that the topics are the same and Kafka is back
+CONFIRM_WITHIN = 1.0  # seconds that a checkpoint waits for the ids of the topics
+BATCH_BYTES = 16 << 20  # the approximate size limit of one poll
 OUT_OF_RANGE = (KafkaError._AUTO_OFFSET_RESET, KafkaError.OFFSET_OUT_OF_RANGE)
-UNREADABLE = (  # after some of them librdkafka continues with the next batch, after others it tries for ever
+UNREADABLE = (  # librdkafka skips the batch after some of these, and retries others forever
     KafkaError._BAD_MSG, KafkaError._BAD_COMPRESSION, KafkaError._NOT_IMPLEMENTED, KafkaError.MSG_SIZE_TOO_LARGE,
 )
 EPOCH_ENDS = re.compile(r"truncation detected .*broker end offset is (\d+)")
@@ -40,14 +40,14 @@ class Reader:
     def __init__(self, client: Client, splits: list[pb.Split], commits: bool, accept_gap: bool = False) -> None:
         self._client, self._commits, self._accept_gap = client, commits, accept_gap
         self.splits: dict[Split, pb.Split] = {}
-        self._open: set[Split] = set()  # splits that are not at their stop
+        self._open: set[Split] = set()  # splits that have not reached their stop offset
         self._started: list[pb.Split] = []
         self._bounded = client.source.bounded is not None
         self._pending: list[job.Position] | None = None
-        self._looked, self._moved = 0.0, True  # whether records came since the ends of the splits were looked at
+        self._looked, self._moved = 0.0, True  # whether records arrived since the ends were last checked
         self._watched = time.monotonic()
         self._answers: Futures = {}
-        self._passed: dict[Split, int] = {}  # offsets before which everything was read, as far as it was told
+        self._passed: dict[Split, int] = {}  # reported offsets before which everything was read
         self._most = 64  # until it is known how large records are
         self.high_watermarks: dict[Split, int] = {}  # where the splits end, as far as the consumer knows
         self.ends = Ends(client)
@@ -59,7 +59,7 @@ class Reader:
             self._opened = opened.pop_all()
 
     def add(self, split: pb.Split) -> None:
-        """Takes a split that was found later (4.7)."""
+        """Adds a split that was discovered later (4.7)."""
         split = pb.Split.FromString(split.SerializeToString())
         if not split.HasField("start_offset"):
             self._client.look_at([split.topic])
@@ -83,12 +83,12 @@ class Reader:
                 self._read_from(split, split.start_offset, split.leader_epoch if split.HasField("leader_epoch") else -1)
 
     def started(self) -> list[pb.Split]:
-        """The splits that begin since the last call, with their starts."""
+        """Returns the splits that have started since the last call, with their start offsets."""
         started, self._started = self._started, []
         return started
 
     def _read_from(self, split: pb.Split, offset: int, epoch: int) -> None:
-        """Assigns a split. By the epoch librdkafka asks whether the leader has the same records before the offset."""
+        """Assigns a split. librdkafka uses the epoch to check that the leader has the same records before the offset."""
         partition = TopicPartition(split.topic, split.partition, offset)
         if epoch >= 0:
             partition = TopicPartition(split.topic, split.partition, offset, leader_epoch=epoch)
@@ -97,7 +97,7 @@ class Reader:
             self._consumer.seek(partition)
 
     def poll(self, most: int) -> Batch:
-        """Reads what is there, or waits a moment for it."""
+        """Reads the available records, or waits a moment for some."""
         batch = Batch(splits=self.started())
         if self._bounded and not self._open:
             batch.last = True
@@ -135,11 +135,12 @@ class Reader:
             elif error.code() in UNKNOWN:
                 self._client.compare(self._now())
             elif error.code() != KafkaError.GROUP_AUTHORIZATION_FAILED or self._client.source.has_group:
-                self._client.judge(error)  # librdkafka wants a group, and looks for it
+                self._client.judge(error)  # librdkafka requires a group, and looks it up
         return kept
 
     def _out_of_range(self, split: pb.Split, why: str) -> None:
-        """librdkafka does not read a partition again after this, although its offset may be there by now."""
+        """Handles an offset that is out of range. librdkafka stops reading the partition, although the offset may exist by now.
+        """
         (now,) = self._now([split])
         before = now.start_offset
         accepted = self._accept_gap and before == split.start_offset  # not one that comes later
@@ -154,7 +155,9 @@ class Reader:
         self._read_from(now, now.start_offset, -1)
 
     def _now(self, splits: list[pb.Split] | None = None) -> list[pb.Split]:
-        """Splits, all that are not at their stops by default, with their present positions as starts."""
+        """Returns splits with their current positions as start offsets. By default these are all splits that have not reached
+        their stop.
+        """
         if splits is None:
             splits = [self.splits[name] for name in self._open]
         now = [pb.Split.FromString(split.SerializeToString()) for split in splits]
@@ -164,8 +167,9 @@ class Reader:
         return now
 
     def watch(self, stalled: bool = False) -> None:
-        """Asks now and then, without waiting for the answer, whether the topics are those that are read: librdkafka reads on in
-        one that was created again. In an outage, and while nothing is fetched, it also asks for the ends of the splits."""
+        """Checks periodically, without waiting for the answer, that the topics are still the same, because librdkafka keeps
+        reading a topic that was recreated. During an outage, and while nothing is fetched, it also requests the ends of the
+        splits."""
         client = self._client
         client.outage.check()
         self.ends.ask(self._open)
@@ -193,9 +197,9 @@ class Reader:
                 self._answers |= client.describe(topics)
 
     def confirm(self, positions: list[job.Position], answered: Callable[[], None]) -> Callable[[], bool]:
-        """Asks whether the topics of positions are the same still; any thread may. What it returns says so once that is known,
-        and never if they are others: `watch` reports that. Nobody waits for a Kafka that is away, nor for a bounded source, which
-        is not watched to its end."""
+        """Checks that the positions still belong to the same topics. Any thread may call it. The returned function reports True
+        once that is confirmed. If the topics have changed, it never does, and `watch` reports the change. There is no wait while
+        Kafka is down, nor for a bounded source, which is not watched to its end."""
         ids = {position.topic: position.topic_id for position in positions if position.topic_id}
         answers = {} if self._bounded or self._client.outage.on else self._client.describe(ids, CONFIRM_WITHIN)
         for answer in answers.values():
@@ -207,7 +211,7 @@ class Reader:
         return lambda: all(same(*answer) for answer in answers.items())
 
     def _cut_at_stops(self, batch: Batch) -> None:
-        """Leaves out the records from the stops of their splits on."""
+        """Drops the records at or after the stop offsets of their splits."""
         records, start = batch.records, 0
         ends = [len(records)] if records and len(self.splits) == 1 else run_ends(records, has_one_topic(self.splits))
         for length in map(sub, ends, [0, *ends]):
@@ -222,7 +226,7 @@ class Reader:
                 batch.run_ends.append(start := end)
 
     def _reached(self, record: Any, batch: Batch) -> None:
-        """Everything before an offset has been read or passed over."""
+        """Notes that all records before an offset have been read or skipped."""
         name = record.topic(), record.partition()
         split, offset = self.splits[name], record.offset() + (record.error() is None)
         self._passed[name] = offset
@@ -235,7 +239,7 @@ class Reader:
             batch.ends[name] = offset
 
     def end(self) -> None:
-        """Makes the present ends of the topics those of the source."""
+        """Makes the source stop at the current ends of its topics."""
         splits = list(self.splits.values())
         for name, end in self._client.offsets(splits, OffsetSpec.latest(), True).items():
             self.splits[name].stop_offset = end.at
@@ -244,11 +248,11 @@ class Reader:
         self._bounded = True
 
     def commit(self, positions: list[job.Position]) -> None:
-        """Leaves positions to be committed for display. Any thread may call it."""
+        """Queues positions to be committed for display. Any thread may call it."""
         self._pending = positions
 
     def serve(self) -> None:
-        """Does what others have asked for: a consumer has a lock, which a poll gives to nobody else."""
+        """Carries out the requests of other threads. They cannot use the consumer themselves, because a poll holds its lock."""
         positions, self._pending = self._pending, None
         if positions and self._commits:
             partitions = [TopicPartition(p.topic, p.partition, p.next_offset) for p in positions]

@@ -21,7 +21,7 @@ from .sinks import HostOutput, Output, ProducerRecord, record_of
 SHOWN = ("bootstrap.servers", "compression.type", "partitioner")
 SECRETS = ("password", "secret", "key.pem", "keystore.key", "token", "oauthbearer.config", "jaas.config")
 ACKS = ("acks", "request.required.acks")
-FORMER_PARTITIONER = "consistent_random"  # of jobs from before their nodes knew of partitioners
+FORMER_PARTITIONER = "consistent_random"  # for jobs whose nodes did not record a partitioner
 
 log = logging.getLogger("holdfast.kafka")
 
@@ -42,11 +42,12 @@ class KafkaSink:
     """Writes to a topic, or to the one that a ProducerRecord names.
 
     `properties` are those of librdkafka's producer; `oauth_cb` may be a function that returns a token for OAUTHBEARER. With
-    EXACTLY_ONCE they are for the producer on the nodes, under Kafka's names, and part of the job's specification, so write
-    passwords as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}. `topics` then declares the other topics that records may name.
+    EXACTLY_ONCE, the properties configure the producer on the nodes, use Kafka's names, and are stored in the job's
+    specification. So write passwords as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}. `topics` then declares the other topics that
+    records may name.
 
-    The key of a record decides its partition as with Kafka's own producer (partitioner=murmur2_random). A job that wrote by
-    another partitioner before keeps it until `partitioner` is set.
+    The key of a record decides its partition as with Kafka's own producer (partitioner=murmur2_random). A job that has already
+    written with another partitioner keeps that one until `partitioner` is set.
 
     With a `format`, such as Registry(url), values are dataclasses or dicts, or pairs of a key and such a row, and the nodes
     encode them. The guarantee is then EXACTLY_ONCE. Otherwise it is NONE by default."""
@@ -66,11 +67,11 @@ class KafkaSink:
             )
         self._topics, self._guarantee = [topic, *topics], guarantee
         self._properties = texts(properties, rename=guarantee is not DeliveryGuarantee.EXACTLY_ONCE)
-        self.managed = False  # the topics are there for the job alone, and go with its state
+        self.managed = False  # the topics exist only for this job, and are deleted with its state
         self._partitioners: dict[str, str] = {}  # by the uids of the operators that write here
 
     def spec(self) -> job.SinkSpec:
-        """What the job's specification has of it."""
+        """Returns the sink's part of the job's specification."""
         properties = self._properties
         if "" in self._topics or not properties.get("bootstrap.servers"):
             raise JobProgramError("a Kafka sink needs a topic and bootstrap.servers")
@@ -87,14 +88,15 @@ class KafkaSink:
         )
 
     def _check_published(self) -> None:
-        """The names are for the nodes to judge, which know what they take."""
+        """Checks the properties of an exactly-once sink. The nodes validate their names, because only they know what they accept.
+        """
         for name, value in self._properties.items():
             if callable(value):
                 raise JobProgramError(f"{name} is a function, and the nodes that write for EXACTLY_ONCE cannot call it")
             secret = any(part in name for part in SECRETS) and not name.endswith(".url")
             if secret and value and "${env:" not in value and "${file:" not in value:
                 raise JobProgramError(
-                    f"{name} would be in the replicated log in plain text; name where the nodes find it: "
+                    f"{name} would be in the replicated log in plain text; refer to a secret of the nodes instead: "
                     "${env:HOLDFAST_SECRET_NAME} or ${file:PATH}"
                 )
 
@@ -102,7 +104,10 @@ class KafkaSink:
         what = f"the Kafka sink of {self._topics[0]}"
         check(what, self._properties)
         if self._properties.get("delivery.report.only.error") == "true":
-            raise JobProgramError("delivery.report.only.error must be false: without reports nobody knows what is written")
+            raise JobProgramError(
+                "delivery.report.only.error must be false, because the sink needs all delivery reports to "
+                "know what has been written"
+            )
         given = {name: self._properties[name] for name in ACKS if name in self._properties}
         if self._guarantee is DeliveryGuarantee.AT_LEAST_ONCE:
             if "0" in given.values():
@@ -115,7 +120,7 @@ class KafkaSink:
         accepted("a Kafka sink", Producer, self._config(Outage(what)))
 
     def _config(self, outage: Outage) -> dict[str, Any]:
-        """What librdkafka is given."""
+        """Returns the configuration for librdkafka."""
         given = understood(self._properties)
         if self._guarantee is DeliveryGuarantee.AT_LEAST_ONCE:
             given = {name: value for name, value in given.items() if name not in ACKS} | {"acks": "all"}
@@ -123,7 +128,7 @@ class KafkaSink:
         return {"enable.idempotence": idempotent, "log_level": 4} | given | outage.callbacks(given)
 
     def accept(self, uid: str, spec: job.SinkSpec) -> None:
-        """Takes what the cluster has of the sink: by which partitioner the job writes."""
+        """Adopts the sink's specification from the cluster, which records the job's partitioner."""
         self._partitioners[uid] = spec.properties.get("partitioner", FORMER_PARTITIONER)
 
     def row_serializer(self, convert: Callable[[Any], Any] | None) -> Callable[[Any], ProducerRecord]:
@@ -142,7 +147,7 @@ class KafkaSink:
         return serialize
 
     def output(self, uid: str, serializer: Callable[[Any], Any]) -> Output:
-        """What takes the values of one attempt."""
+        """Returns the output that receives the values of one attempt."""
         if self._guarantee is DeliveryGuarantee.EXACTLY_ONCE:
             return HostOutput(uid, self._topics, serializer)
         outage = Outage(f"{self._topics[0]} on {self._properties['bootstrap.servers']}")

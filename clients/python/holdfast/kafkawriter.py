@@ -17,15 +17,15 @@ from .kafkaoutage import UNKNOWN, Gone, Outage, connect
 from .session import Inbox
 from .sinks import Output, ProducerRecord, Published, octets, record_of
 
-FULL_RECORDS = 100_000  # that wait for the producer before a writer is full
-PATIENCE = 3.0  # s without a confirmation until the topic is looked for
+FULL_RECORDS = 100_000  # records waiting for the producer at which a writer is full
+PATIENCE = 3.0  # seconds without a confirmation until the topic is checked
 BATCH_BYTES = 1_000_000  # librdkafka's batch.size
 
 log = logging.getLogger("holdfast.kafka")
 
 
 class Writer(Output):
-    """A producer of Kafka, in a thread of its own: the only one that touches it, so that reports need no lock."""
+    """A Kafka producer with its own thread. Only that thread uses the producer, so delivery reports need no lock."""
 
     def __init__(
         self, uid: str, config: dict[str, Any], outage: Outage, topic: str, waits: bool, serialize: Callable[[Any], Any]
@@ -35,7 +35,7 @@ class Writer(Output):
         self.rows: list[ProducerRecord] = []
         self._jobs: SimpleQueue[list[ProducerRecord]] = SimpleQueue()
         self._written = self._produced = 0
-        self._open: dict[int, list[ProducerRecord]] = {}  # records that are not confirmed, by the number of the first
+        self._open: dict[int, list[ProducerRecord]] = {}  # unconfirmed records, by the number of the first
         self._refused: Message | None = None  # a record of a batch that is too large for its topic
         self._batch = int(config.get("batch.size", BATCH_BYTES))
         self._error: Exception | None = None
@@ -79,11 +79,11 @@ class Writer(Output):
             raise self._error
 
     def close(self) -> None:
-        """What is not written is dropped: an attempt that ends well has waited for it."""
+        """Drops unwritten records. An attempt that ends normally has already waited for them."""
         self._closed.set()
 
     def _confirmed(self) -> int:
-        """How many records are confirmed with all before them."""
+        """Returns the number of records up to which all are confirmed."""
         return min(self._open, default=self._produced)
 
     # In its thread
@@ -102,7 +102,7 @@ class Writer(Output):
                     self._look_for_topic(producer)
                 else:
                     first = self._produced
-                    self._open[first] = records  # before it counts as produced: another thread asks what is confirmed
+                    self._open[first] = records  # first, because another thread asks what is confirmed
                     self._produced += len(records)
                     self._produce(producer, first, records)
                 while self._refused is not None and not self._closed.is_set():
@@ -112,17 +112,17 @@ class Writer(Output):
         except Exception as error:
             self._fail(error)
         if producer is not None:
-            _drop(producer)  # or what it has would be written later, after the output of the next attempt
+            _drop(producer)  # or its records could be written after the next attempt's output
 
     def _produce(self, producer: Any, first: int, records: list[ProducerRecord]) -> None:
-        """Records are confirmed in any order over partitions, so those of one call are counted together."""
+        """Produces records. Different partitions confirm them in any order, so the records of one call are counted together."""
         left, batch = [len(records)], self._batch
 
         def report(error: KafkaError | None, record: Message) -> None:
             if batch != self._batch:
                 return  # the record is written again
             if error is not None and error.code() == KafkaError.MSG_SIZE_TOO_LARGE and batch > 1:
-                self._refused = record  # and still left: the last record of a call may be written all the same
+                self._refused = record  # it stays open, although the call's last record may still be written
                 return
             if error is not None:
                 self._fail(self._unwritten(error, record.topic() or self._topic, record, records))
@@ -153,9 +153,9 @@ class Writer(Output):
         self._inbox.wake.set()
 
     def _divide(self, producer: Any) -> Any:
-        """Writes everything again that is not confirmed, in smaller batches: a topic may take smaller ones than the broker, and
-        librdkafka does not divide what was refused. What did fit comes again, in its place. In the end each record is a batch,
-        and one that is refused is too large."""
+        """Writes all unconfirmed records again, in smaller batches. A topic may have a lower size limit than the broker, and
+        librdkafka does not split a rejected batch. Records that did fit are written again too, in order. Eventually each batch
+        has one record, and a record that is still rejected is too large."""
         record, self._refused = self._refused, None
         self._batch = self._batch // 4 if self._batch > 4000 else 1
         topic = record.topic() if record is not None else self._topic
@@ -168,7 +168,7 @@ class Writer(Output):
         return producer
 
     def _look_for_topic(self, producer: Producer) -> None:
-        """Says once that the topic is missing, long before librdkafka gives up its records."""
+        """Logs once that the topic is missing, long before librdkafka gives up on its records."""
         if not self._open:
             self._waiting_since = math.inf
         elif self._waiting_since == math.inf:
@@ -178,26 +178,26 @@ class Writer(Output):
             try:
                 error = producer.list_topics(self._topic, 2).topics[self._topic].error
             except KafkaException:
-                return  # the brokers are away, which is in the log
+                return  # the brokers are down, which is already logged
             if error is not None and error.code() in UNKNOWN:
                 log.warning("%s", self._unwritten(error, self._topic))
 
     def _unwritten(
         self, error: KafkaError, topic: str, record: Message | None = None, written: Sequence[ProducerRecord] = ()
     ) -> Failure:
-        """Says why a record is not in its topic, with the setting that decides. It was one of the records in `written`."""
+        """Explains why a record was not written, and names the relevant setting. The record is one of those in `written`."""
         code, size = error.code(), 0 if record is None else len(record)
         if code in UNKNOWN:
             why = f'the topic "{topic}" does not exist; create it'
         elif code == KafkaError.MSG_SIZE_TOO_LARGE and not size:
             why = f'a record for the topic "{topic}" is larger than message.max.bytes, a property of the sink; raise it'
         elif code == KafkaError.MSG_SIZE_TOO_LARGE:
-            why = f'a record of {size} bytes is more than the topic "{topic}" takes; raise its max.message.bytes'
+            why = f'a record of {size} bytes is more than the topic "{topic}" accepts; raise its max.message.bytes'
         elif code == KafkaError.INVALID_TIMESTAMP:
-            now = int(time.time() * 1000)  # Kafka refuses a whole batch, and its report has no timestamp
+            now = int(time.time() * 1000)  # Kafka rejects a whole batch, and its report has no timestamp
             times = [one.timestamp for one in written if one.timestamp is not None and (one.topic or self._topic) == topic]
             farthest = max(times, key=lambda at: abs(at - now), default=now)
-            why = (f'the topic "{topic}" does not take a record of the time {farthest} (it is {now} now); see its '
+            why = (f'the topic "{topic}" does not accept a record with the time {farthest} (it is {now} now); see its '
                    "message.timestamp.after.max.ms and message.timestamp.before.max.ms")
         else:
             why = f'a record for the topic "{topic}" was not written: {error.str()}'
@@ -210,6 +210,6 @@ class Writer(Output):
 
 
 def _drop(producer: Any) -> None:
-    """Ends a producer with what it has."""
+    """Closes a producer, and discards its queued records."""
     producer.purge()
     producer.flush(1)

@@ -1,5 +1,5 @@
-"""Keys of streams and of maps. Beside the scalar types of docs/protocol.md, 5.9, they may be what Python has as keys of a dict:
-dates, enums, UUIDs, tuples and the like, which are stored as texts."""
+"""Keys of streams and of maps. Besides the scalar types of docs/protocol.md, 5.9, they may be values that Python allows as dict
+keys: dates, enums, UUIDs, tuples and the like. Those are stored as strings."""
 
 from __future__ import annotations
 
@@ -23,8 +23,9 @@ from .errors import JobProgramError, StateError
 from .exactjson import ExactJson, Unkept, dumps, of_numpy
 from .typewalk import Types, parts
 
-NAMES = {"string": "str", "int64": "int", "float64": "float", "json": "tuples and the like"}  # of types of nodes, in messages
-VOTERS = 16  # records that are taken together, if there are as many, while the type of the keys is open
+# Python names of the nodes' types, for messages
+NAMES = {"string": "str", "int64": "int", "float64": "float", "json": "tuples and the like"}
+VOTERS = 16  # records that are taken together to decide the type of the keys
 EXACT = Context(prec=MAX_PREC, Emax=MAX_EMAX, Emin=MIN_EMIN)
 # Adding 0.0 turns -0.0 into 0.0.
 KEY_CODECS = SCALARS | {float: dataclasses.replace(FLOAT64, encode=lambda key: FLOAT64.encode(key + 0.0), column="")}
@@ -32,18 +33,18 @@ KEY_CODECS = SCALARS | {float: dataclasses.replace(FLOAT64, encode=lambda key: F
 
 
 class _Null(bytes):
-    """The class of NULL alone."""
+    """The class whose only instance is NULL."""
 
 
 NULL = _Null(b"\xffnull\xff\xf8\x7f")
-"""The key None of a window or a join, as it is held and stored, whatever type the other keys have. It is not UTF-8, and as a
-float it is a NaN."""
+"""NULL is the held and stored form of the key None in a window or a join, whatever type the other keys have. It is not valid
+UTF-8, and as a float it is a NaN."""
 
 log = logging.getLogger("holdfast")
 
 
 def _same(key: Any) -> Any:
-    """One key for all that are equal."""
+    """Normalizes a key, so that equal keys have the same encoding."""
     if isinstance(key, Decimal):
         return key.normalize(EXACT) if key else Decimal(0)
     if isinstance(key, datetime) and key.tzinfo is not None:
@@ -54,12 +55,12 @@ def _same(key: Any) -> Any:
 ALIKE: dict[str, Callable[[Any], Any]] = {
     "$Decimal": lambda text: str(_same(Decimal(text))),
     "$datetime": lambda text: _same(datetime.fromisoformat(text)).isoformat(),
-    "$frozenset": lambda parts: sorted(parts, key=dumps),  # each process has another order
+    "$frozenset": lambda parts: sorted(parts, key=dumps),  # the order of a set differs between processes
 }
 
 
 def _alike(raw: Any) -> Any:
-    """The same for what a key consists of, in extended JSON."""
+    """Normalizes the parts of a key in extended JSON."""
     if type(raw) is list:
         return list(map(_alike, raw))
     if type(raw) is dict:
@@ -68,7 +69,7 @@ def _alike(raw: Any) -> Any:
 
 
 class TextKeys:
-    """Keys that are stored as texts: that of their own, such as 2026-01-31, or JSON."""
+    """Encodes keys that are stored as strings: either their natural text, such as 2026-01-31, or JSON."""
 
     def __init__(self, type_: Any) -> None:
         self.type = parts(type_)[0]
@@ -95,7 +96,7 @@ class TextKeys:
 
 
 def map_keys(state: str, type_: Any) -> Codec:
-    """The codec of the keys of a map."""
+    """Returns the codec for the keys of a map."""
     if isinstance(type_, type) and type_ in SCALARS:
         return KEY_CODECS[type_]
     try:
@@ -107,16 +108,16 @@ def map_keys(state: str, type_: Any) -> Codec:
 
 
 def _texts(type_: type) -> TextKeys | None:
-    """None for a type that needs no texts. Raises TypeError for one that no key has."""
+    """Returns the TextKeys for a type, or None if the type is not stored as a string. Raises TypeError if it cannot be a key."""
     if type_ in SCALARS:
         return None
     if type_ is type(None):
         remedy = "Let key_by return a stand-in, such as \"\", or filter such records out; only windows and joins take None"
-        raise TypeError(f"a key must be str, bytes, int, float or bool, and is NoneType. {remedy}")
+        raise TypeError(f"a key must be str, bytes, int, float or bool, but is NoneType. {remedy}")
     try:
         return TextKeys(type_)
     except Unkept:
-        names = f"str, bytes, int, float or bool, and is {type_.__name__}"
+        names = f"str, bytes, int, float or bool, but is {type_.__name__}"
         raise TypeError(f"a key must be {names}; dates, enums, tuples and the like are stored as texts") from None
 
 
@@ -126,7 +127,7 @@ def refused_key(state: str, codec: Codec, key: Any) -> StateError:
 
 
 def encode_key(what: str, keys: Codec, key: Any) -> bytes:
-    """The bytes of a key. Raises StateError for one of another type."""
+    """Encodes a key. Raises StateError for a key of another type."""
     try:
         return keys.encode(keys.hold(key))
     except Exception:
@@ -134,14 +135,16 @@ def encode_key(what: str, keys: Codec, key: Any) -> bytes:
 
 
 def _stored_type(type_: type, texts: TextKeys | None) -> str:
-    """What keys are for a node: equal names are equal bytes."""
+    """Returns the type of the keys as a node sees it. Types with the same name have the same encoding."""
     if texts is not None:
         return "string" if texts.is_text else "json"
     return "string" if type_ is bytes else SCALARS[type_].name
 
 
 def declared_type(type_: Any) -> str:
-    """Checks the `key_type` of `key_by`. Returns the name of a scalar type for the job's specification, and else nothing."""
+    """Checks the `key_type` of `key_by`. Returns the name of a scalar type for the job's specification, and otherwise an empty
+    string.
+    """
     base = _scalar_base(type_)
     if base is None:
         try:
@@ -167,22 +170,23 @@ def _type_of(key: Any) -> type:
 
 
 def _with_null(codec: Codec) -> Codec:
-    """Returns a codec that also takes NULL."""
+    """Returns a codec that also accepts NULL."""
     return Codec(codec.name, lambda key: bytes(NULL) if key is NULL else codec.encode(key), codec.decode, type=codec.type)
 
 
 class Keys:
-    """The keys of a stream. The working copy has str, bytes and int as they are, and of float and bool the bytes: a dict
-    takes 1, 1.0 and True for one key. So all keys have one type: the declared one, that of the state, or else that of most of
-    the first keys."""
+    """The keys of a stream. The working copy holds str, bytes and int keys as they are. It holds float and bool keys as bytes,
+    because a dict treats 1, 1.0 and True as the same key. So all keys must have one type: the declared type, or else the state's
+    key type, or else the type of most of the first keys."""
 
     def __init__(self, stored: str = "", nullable: bool = False) -> None:
         self.nullable = nullable  # None is a key
         self.has_null = False  # it has come
-        # The type by which there is state, as nodes know it; of keys that have come since, too. Bytes count as texts (4.11).
+        # The key type of the existing state, as nodes name it, including keys that have arrived since. Bytes count as strings
+        # (4.11).
         self.stored = "string" if stored == "bytes" else stored
         self.codec = BYTES
-        self.known_type: type | None = None  # of all keys; None before the first one
+        self.known_type: type | None = None  # the type of all keys, or None before the first key
         self._held: set[type] = set()
         self._encode: Callable[[Any], Any] = BYTES.encode
         self._decode: Callable[[Any], Any] = BYTES.decode
@@ -190,11 +194,13 @@ class Keys:
         self._named: set[type] = set()  # subclasses of the type that are declared, or that the log has named
 
     def is_known_at_restore(self, checkpoints: bool) -> bool:
-        """Reports whether a later attempt knows the type of the keys before it has seen one: a checkpoint names scalar types."""
+        """Reports whether a later attempt knows the type of the keys before it has seen one. A checkpoint records only scalar
+        types.
+        """
         return self.known_type in (int, float, bool) and (checkpoints or self._declared is not None)
 
     def declare(self, type_: Any) -> None:
-        """Takes the type that the program names for all keys, if it names one."""
+        """Sets the type of all keys, if the program declares one."""
         if type_ is None:
             return
         kind, base = parts(type_)[0], _scalar_base(type_)
@@ -209,7 +215,7 @@ class Keys:
             self._decode = lambda held: members[held] if held in members else kind(decode(held))
 
     def select(self, selector: Callable[[Any], Any], values: list[Any]) -> list[Any]:
-        """The keys of values, as the working copy has them. Texts are often keys themselves, by `str`."""
+        """Returns the keys of values in the working copy's form. Strings are often their own keys, with `str` as the selector."""
         if selector is str and self._held == {str} and set(map(type, values)) == {str}:
             return values
         if self.known_type is None:
@@ -217,10 +223,10 @@ class Keys:
         return self.column(list(map(selector, values)))
 
     def _first(self, selector: Callable[[Any], Any], values: list[Any]) -> list[Any]:
-        """Returns the first keys, and takes the type that most of them have: one odd record must not decide it."""
+        """Returns the first keys, and adopts the type that most of them have, so that one odd record does not decide it."""
         keys = []
         for value in values:
-            with contextlib.suppress(Exception):  # it is raised again, where the record is known
+            with contextlib.suppress(Exception):  # the error is raised again later, when its record is known
                 keys.append(selector(value))
         for type_, _ in Counter(map(_type_of, keys)).most_common():
             with contextlib.suppress(TypeError):
@@ -229,7 +235,7 @@ class Keys:
         return keys
 
     def column(self, keys: list[Any]) -> list[Any]:
-        """The keys as the working copy has them."""
+        """Converts keys to the working copy's form."""
         if not keys or type(keys[0]) in self._held and countOf(map(type, keys), type(keys[0])) == len(keys):
             return keys
         return list(map(self.one, keys))
@@ -246,7 +252,9 @@ class Keys:
         except Unkept as error:
             (part,) = error.args[1:] or (key,)
             what = f"a {type_.__name__} with a {type(part).__name__} cannot be a key"
-            advice = "use what identifies that, such as a name, a value or an id, or name its class in key_by(..., key_type=)"
+            advice = (
+                "use something that identifies it, such as a name, a value or an id, or name its class in key_by(..., key_type=)"
+            )
             raise TypeError(f"{what}: {advice}") from None
 
     def _null(self) -> bytes:
@@ -255,11 +263,11 @@ class Keys:
         return NULL
 
     def read(self, data: bytes) -> Any:
-        """A stored key as the working copy has it."""
+        """Converts a stored key to the working copy's form."""
         return self._null() if data == NULL and self.nullable else self.codec.decode(data)
 
     def _check(self, key: Any, type_: type) -> None:
-        """Refuses a key of another type than the stream has, and reports a class that its keys would lose."""
+        """Rejects a key whose type differs from the stream's, and warns if a key would lose its class."""
         if self.known_type is None:
             self.begin(type_)
         if type_ is not self.known_type:
@@ -279,15 +287,15 @@ class Keys:
             )
 
     def begin(self, type_: Any) -> None:
-        """Takes a type for that of all keys."""
+        """Adopts a type as the type of all keys."""
         texts = _texts(type_)
         type_ = parts(type_)[0]
         stored = _stored_type(type_, texts)
         if self.stored and stored != self.stored:
             was = NAMES.get(self.stored, self.stored)
             raise TypeError(
-                f"a key is {type_.__name__}, and the state has {was} as keys: it would not be found, and begin anew. Let key_by "
-                f"give {was} as before, or write a savepoint with the new keys (docs/state.md); `holdfast run --fresh` begins "
+                f"a key is {type_.__name__}, but the stored keys are {was}, so its state would not be found. Let key_by "
+                f"return {was} as before, or write a savepoint with the new keys (docs/state.md); `holdfast run --fresh` begins "
                 "without state"
             )
         self.stored = stored
@@ -303,18 +311,19 @@ class Keys:
         self.known_type = type_
 
     def pack(self, held: list[Any]) -> tuple[list[int], bytes]:
-        """The lengths and the bytes of keys. Raises StateError for a text with half a character, or too large a number."""
+        """Encodes keys as lengths and bytes. Raises StateError for a string with a lone surrogate, or a number that is too large.
+        """
         try:
             return self.codec.pack(held)
         except (ValueError, struct.error) as error:
             raise StateError(f"a key cannot be stored: {error}") from None
 
     def given(self, keys: list[Any]) -> list[Any]:
-        """The keys as the program knows them."""
+        """Converts keys back to the program's form."""
         return keys if self._held and not self.has_null else list(map(self.give, keys))
 
     def give(self, key: Any) -> Any:
-        """A key as the program knows it."""
+        """Converts a key back to the program's form."""
         if key is NULL:
             return None
         return key if self._held else self._decode(key)

@@ -92,7 +92,7 @@ class Registry:
         self.truncated = False
 
     def get(self, kind: type[M], uid: str, group: str, name: str, *arguments: Any) -> M:
-        """Returns the metric of a name, and makes it if there is none. A metric beyond the limits works, but is not kept."""
+        """Returns the metric with a name, and creates it if necessary. A metric beyond the limits works, but is not reported."""
         if (known := self._all.get((kind, uid, group, name))) is not None:
             return known
         metric = kind(*arguments)
@@ -132,7 +132,7 @@ def _encoded(name: str) -> bytes:
 
 
 class MetricGroup:
-    """Makes the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast metrics`,
+    """Creates the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast metrics`,
     and start from zero in each attempt. Asking for a name again returns the same metric.
 
     A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Further ones cause a warning, and are not
@@ -150,8 +150,8 @@ class MetricGroup:
         return self._registry.get(Counter, self._uid, self._group, str(name))
 
     def gauge(self, name: str, obj: Callable[[], float]) -> None:
-        """Reports what the function `obj` returns. It is called about twice a second between two records, and cannot read keyed
-        state."""
+        """Registers a gauge that reports the result of the function `obj`. That function is called about twice a second between
+        two records, and cannot read keyed state."""
         if not callable(obj):
             raise TypeError(f"the gauge {name!r} needs a function that returns its value, got {obj!r}")
         self._registry.get(Gauge, self._uid, self._group, str(name), obj)

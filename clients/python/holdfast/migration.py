@@ -15,12 +15,13 @@ from .typewalk import look_up
 _VERSION = struct.Struct("<I")
 
 Migrate = Callable[[Any], Any] | Mapping[int, Callable[[Any], Any]] | None
-"""What makes today's value of an older one, for all older versions or by their number. The annotation of its parameter is the
-type that the state had. Without one it is today's for int, float, str, bytes and bool, and else what JSON has, such as a dict."""
+"""A function that converts an older value to the current type, or a dict of such functions by version. The annotation of its
+parameter is the state's old type. Without an annotation, the old type is the current one for int, float, str, bytes and bool, and
+otherwise a plain JSON type such as dict."""
 
 
 class Migrations:
-    """The type of a state, and how older versions of it become today's."""
+    """The type of a state, and the conversions from its older versions."""
 
     def __init__(
         self, state: str, type_: Any, version: int = 0, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
@@ -32,7 +33,7 @@ class Migrations:
             raise JobProgramError(f"{state}: migrate= converts only versions below type_version=, which is {version}")
         self._older = {older: (self._codec(convert, type_), convert) for older, convert in (migrate or {}).items()}
         self.codec = self._today
-        if self._older:  # each value has its version before it
+        if self._older:  # each value is prefixed with its version
             self.codec = Codec(self._today.name, same, same, self._hold, self._give)
 
     def declare(self, spec: job.StateDescriptor | job.OperatorStateDescriptor) -> None:
@@ -41,7 +42,7 @@ class Migrations:
             spec.migrates.add(type_version=version, type=codec.name)
 
     def _codec(self, convert: Callable[[Any], Any], today: Any) -> Codec:
-        """That of what a function converts."""
+        """Returns the codec for the old values that a function converts."""
         try:
             parameter = next(iter(inspect.signature(convert).parameters.values()), None)
         except (TypeError, ValueError):  # a function without a signature
@@ -64,7 +65,7 @@ class Migrations:
         if version == self._version:
             return self._today.give(self._today.decode(data))
         if version not in self._older:
-            raise StateError(f"{self._state} has a value of version {version} of its type, and no migration from that")
+            raise StateError(f"{self._state} has a value of version {version} of its type, but no migration from that version")
         codec, convert = self._older[version]
         old = codec.give(codec.decode(data))
         try:
@@ -75,7 +76,9 @@ class Migrations:
 
 
 def check_accepted(spec: job.JobSpec, accepted: job.JobSpec) -> None:
-    """Refuses a job that a node of an earlier release has taken without its migrations: its values have no versions."""
+    """Rejects a job that a node of an earlier release has accepted without its migrations, because its values would have no
+    versions.
+    """
 
     def versioned(job_spec: job.JobSpec) -> set[tuple[str, str]]:
         return {
@@ -85,4 +88,6 @@ def check_accepted(spec: job.JobSpec, accepted: job.JobSpec) -> None:
 
     if lost := versioned(spec) - versioned(accepted):
         uid, name = min(lost)
-        raise JobProgramError(f"state {name!r} of operator {uid!r} has migrate=, which nodes of an earlier release do not know")
+        raise JobProgramError(
+            f"state {name!r} of operator {uid!r} has migrate=, which nodes of an earlier release do not support"
+        )

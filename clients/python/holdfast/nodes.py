@@ -22,7 +22,7 @@ from .errors import JobProgramError
 DEFAULT_ADDRESS = "127.0.0.1:7070"
 LOCAL_VERSION = 1
 OPTIONS = [
-    ("grpc.use_local_subchannel_pool", 1),  # a connection of its own, or gRPC's backoff would add to ours (3.5)
+    ("grpc.use_local_subchannel_pool", 1),  # a separate connection, or gRPC's backoff would add to ours (3.5)
     ("grpc.enable_retries", 0),
     ("grpc.enable_http_proxy", 0),  # https_proxy is for the web: few proxies let other ports through
     ("grpc.max_receive_message_length", 16 << 20),
@@ -34,7 +34,9 @@ log = logging.getLogger("holdfast")
 
 @dataclasses.dataclass(frozen=True)
 class Tls:
-    """Names of files in PEM, read for each connection, since they are rotated. Without authorities there is no TLS (1)."""
+    """The names of PEM files. They are read for each connection, since they may be rotated. Without a CA file there is no TLS
+    (1).
+    """
 
     ca: str = ""
     cert: str = ""
@@ -58,10 +60,10 @@ class Nodes:
 
     def __init__(self, known: list[str], tls: Tls, chosen: str = "", advice: str = "") -> None:
         self.known, self._tls = list(known), tls
-        self._chosen, self._advice = chosen, advice  # where no address was set: what is tried, and what would help
+        self._chosen, self._advice = chosen, advice  # if no address was set: the address tried, and advice
         self._lock = threading.Lock()
         self._given = len(self.known)
-        self.socket = known[0] if known and known[0].startswith("unix:") else ""  # of the node beside the program
+        self.socket = known[0] if known and known[0].startswith("unix:") else ""  # the Unix socket of the local node
         self._slots = 0  # that have had their turn
         self._bearer = Bearer.from_environment()
         if self._bearer and (plain := [address for address in known if not self._is_private(address)]):
@@ -71,10 +73,10 @@ class Nodes:
             )
 
     def turn(self, process: str) -> tuple[int, int]:
-        """Where the next slot of a process opens its first stream, and in which direction it goes through the list from there.
-        Processes begin anywhere, by a hash of their ids, slots take turns, and half of them go backwards: so neither the
-        streams of many jobs nor those of a node that is gone all come to the same node. A Unix socket that is named first
-        leads to the node beside the program: all begin there."""
+        """Returns the index at which the next slot of a process opens its first stream, and the direction in which it then tries
+        the others. Processes start at a hash of their id, slots take turns, and half of them go backwards. That spreads the
+        streams of many jobs, and those of a lost node, over all nodes. If the first address is a Unix socket, it leads to the
+        local node, and every slot starts there."""
         given = self._given or 1
         if self.socket:
             return 0, 1
@@ -83,7 +85,7 @@ class Nodes:
         return turn % given, -1 if turn // given % 2 else 1
 
     def home(self, process: str) -> int:
-        """Where the first slot of a process begins."""
+        """Returns the index at which the first slot of a process starts."""
         return 0 if self.known[0].startswith("unix:") else zlib.crc32(process.encode()) % (self._given or 1)
 
     def add(self, addresses: list[str]) -> None:
@@ -91,16 +93,16 @@ class Nodes:
             self.known += [address for address in addresses if address and address not in self.known]
 
     def connect(self, address: str) -> grpc.Channel:
-        """A connection, which waits for nobody yet."""
+        """Returns a channel to a node, without waiting for the connection."""
         channel = self._channel(address)
         return grpc.intercept_channel(channel, self._bearer) if self._bearer and self._is_private(address) else channel
 
     def _is_private(self, address: str) -> bool:
-        """Whether nobody on the way to a node can read a token."""
+        """Reports whether the connection to a node protects a token from eavesdroppers."""
         return bool(self._tls.ca) or address.startswith(("unix:", "localhost:")) or _is_loopback(address)
 
     def _channel(self, address: str) -> grpc.Channel:
-        """A Unix socket needs no TLS: its file says who may use it."""
+        """Creates a channel. A Unix socket needs no TLS, because its file permissions control access."""
         tls = self._tls
         if not tls.ca or (address.startswith("unix:") and not tls.server_name):
             return grpc.insecure_channel(address, OPTIONS)
@@ -109,32 +111,32 @@ class Nodes:
         return grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), OPTIONS + named)
 
     def meant(self, named: str, by: str) -> str:
-        """The address to go to, where the node at another one names it. A node elsewhere can mean by a loopback address only
-        the agent of this machine, and a program in a container reaches that by its socket alone."""
+        """Translates an address that a node has named into the one to dial. A loopback address from a remote node can only mean
+        this machine's agent, which a program in a container reaches only by its socket."""
         return self.socket if self.socket not in ("", by) and _is_loopback(named) and not _is_loopback(by) else named
 
     def silent(self, address: str, why: str) -> str:
-        """What to say where nobody answers."""
+        """Returns the message to log if no node answers."""
         if not self._chosen:
             return f"no Holdfast node answers at {address}, trying again: {why}"
         return f"no address was set; trying {self._chosen}, where no Holdfast node answers: {why}. {self._advice}"
 
 
 def check(addresses: list[str]) -> list[str]:
-    """The addresses, where each has a port: gRPC would take 443 for one that is missing."""
+    """Returns the addresses after checking that each has a port. Without one, gRPC would use 443."""
     for address in addresses:
         _, colon, port = address.rpartition(":")
         if address.startswith("unix"):
             continue
         if not colon:
-            raise JobProgramError(f'the address "{address}" has no port; host:port is needed')
+            raise JobProgramError(f'the address "{address}" has no port; write it as host:port')
         if not port.isdecimal() or not 0 < int(port) < 1 << 16:
-            raise JobProgramError(f'the address "{address}" has no port from 1 to 65535; host:port is needed')
+            raise JobProgramError(f'the address "{address}" has no port from 1 to 65535; write it as host:port')
     return addresses
 
 
 def find(addresses: list[str]) -> Nodes:
-    """The nodes at these addresses, else those of this machine's current local cluster, else the one at DEFAULT_ADDRESS."""
+    """Returns the nodes at these addresses, or else this machine's current local cluster, or else the node at DEFAULT_ADDRESS."""
     tls = Tls.from_environment()
     if addresses:
         return Nodes(addresses, tls)
@@ -156,7 +158,9 @@ def named_or_default(addresses: Iterable[str]) -> Nodes:
 
 
 def _local_file() -> Path | None:
-    """Where `holdfast cluster start` notes its cluster: in the person's configuration directory, as Go has it."""
+    """Returns the file in which `holdfast cluster start` records its cluster. It is in the user's configuration directory, as Go
+    defines it.
+    """
     home = os.environ.get("HOME")
     if sys.platform == "win32":
         directory = os.environ.get("APPDATA")
@@ -168,15 +172,16 @@ def _local_file() -> Path | None:
 
 
 def _local(content: Any, tls: Tls) -> Nodes:
-    """The cluster that the file names. Another machine's is refused, and variables for TLS override the file."""
+    """Returns the cluster that the file names. A cluster on another machine is rejected, and the TLS variables override the file.
+    """
     if not isinstance(content, dict) or content.get("version") != LOCAL_VERSION:
-        raise ValueError(f"it does not have version {LOCAL_VERSION}")
+        raise ValueError(f"the file does not have version {LOCAL_VERSION}")
     addresses, directory = content.get("addresses"), content.get("dir", "")
     fields = [content.get(f"tls_{name}", "") for name in ("ca", "cert", "key", "server_name")]
     if not isinstance(addresses, list) or not all(isinstance(text, str) for text in (directory, *fields, *addresses)):
         raise ValueError("a field is missing or has another type")
     if not addresses or not os.path.isabs(directory):
-        raise ValueError("it needs the absolute directory and the addresses of a cluster")
+        raise ValueError("the file must have the absolute directory and the addresses of a cluster")
     if elsewhere := [address for address in check(addresses) if not _is_loopback(address)]:
         raise ValueError(f"the address {elsewhere[0]} is not a loopback address")
     if missing := [file for file in fields[:3] if file and not os.path.exists(file)]:

@@ -45,17 +45,17 @@ class KafkaOffsetsInitializer:
         return KafkaOffsetsInitializer("specific-offsets", named=dict(offsets))
 
     def check(self, prefix: str, has_group: bool) -> None:
-        """Raises what can never work."""
+        """Raises an error if the initializer can never work."""
         if self.mode == "group-offsets" and not has_group:
             raise JobProgramError(f"{prefix}: the offsets of a group need group.id, which is not set")
         if self.mode == "group-offsets" and self.reset not in ("earliest", "latest", "none"):
-            raise JobProgramError(f"{prefix}: the reset strategy is {self.reset!r} and must be earliest, latest or none")
+            raise JobProgramError(f"{prefix}: the reset strategy is {self.reset!r}, but must be earliest, latest or none")
         if self.mode == "earliest-offset" and prefix == "scan.bounded":
             raise JobProgramError("a source that is bounded by the earliest offsets reads nothing")
         for name, offset in self.named.items():
             if not (isinstance(name, tuple) and len(name) == 2 and list(map(type, (*name, offset))) == [str, int, int]):
                 form = "offsets are given as {(topic, partition): offset}"
-                raise JobProgramError(f"{prefix}: {form}, and one is {name!r}: {offset!r}")
+                raise JobProgramError(f"{prefix}: {form}, but one entry is {name!r}: {offset!r}")
         if type(self.millis) is not int:
             raise JobProgramError(f"{prefix}: a timestamp must be a whole number of ms since 1970, but is {self.millis!r}")
         missing = self.mode == "specific-offsets" and not self.named
@@ -63,7 +63,7 @@ class KafkaOffsetsInitializer:
             raise JobProgramError(f"{prefix}: an offset or a timestamp is missing or negative")
 
     def shown(self, prefix: str) -> dict[str, str]:
-        """What tells two jobs apart, with the names of Flink's connector."""
+        """Returns the properties that describe the initializer in a job's specification, under the names of Flink's connector."""
         shown = {f"{prefix}.mode": self.mode}
         if self.mode == "timestamp":
             shown[f"{prefix}.timestamp-millis"] = str(self.millis)

@@ -18,15 +18,15 @@ from .session import LOG_EVERY, MAX_BACKOFF, MIN_BACKOFF
 from .sourcecalls import Calls, Instance
 
 RUN = "/holdfast.simple.v1.SimpleService/Run"
-FIRST_HEARTBEAT, STOP_WITHIN = 10.0, 2.0  # s that a stream may be silent at first, and that End is waited for after Stop
+FIRST_HEARTBEAT, STOP_WITHIN = 10.0, 2.0  # seconds that a new stream may be silent, and to wait for End after Stop
 LEVELS = {"WARN": logging.WARNING, "ERROR": logging.ERROR}
 
 log = logging.getLogger("holdfast")
 
 
 class Sources(threading.Thread):
-    """Lets one node after the other run a plan, until `stop`, or until the job has no more use for it: the slots hear that, too.
-    Where a node refuses it, `fatal` says why, and `failed` is set."""
+    """Has a node run a plan, and moves to the next node when one fails. It continues until `stop` is called or the job does not
+    need the plan any more, which the slots learn too. If a node refuses the plan, `fatal` says why, and `failed` is set."""
 
     def __init__(
         self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event
@@ -50,7 +50,7 @@ class Sources(threading.Thread):
             self._failed.set()
 
     def _run(self) -> None:
-        # Where the first slot is, the records need not go from node to node.
+        # Start at the node of the first slot, so that records need not travel between nodes.
         at, failures, logged = self._nodes.home(self._plan.environment["HOLDFAST_PROCESS_ID"]), 0, -LOG_EVERY
         while not self._stopped.is_set():
             known, began = self._nodes.known, time.monotonic()
@@ -61,7 +61,7 @@ class Sources(threading.Thread):
                 why = "the node has ended the stream"
             except grpc.RpcError as error:
                 why = _why(Details(error), address)
-            except (OSError, JobProgramError) as error:  # files of TLS, while they are rotated
+            except (OSError, JobProgramError) as error:  # TLS files that are being rotated
                 why = str(error)
             if time.monotonic() - logged > LOG_EVERY and not self._stopped.is_set():
                 logged = time.monotonic()
@@ -75,7 +75,7 @@ class Sources(threading.Thread):
         up: queue.SimpleQueue[simple.RunRequest | None] = queue.SimpleQueue()
         up.put(simple.RunRequest(plan=self._plan))
         self._up = up
-        if self._stopped.is_set():  # Stop went to the queue before
+        if self._stopped.is_set():  # Stop has already been queued
             return None
         with self._nodes.connect(address) as channel:
             run: Any = channel.stream_stream(RUN, simple.RunRequest.SerializeToString, simple.RunResponse.FromString)
@@ -111,7 +111,7 @@ def _timer(seconds: float, call: Any) -> threading.Timer:
 
 
 def _why(details: Details, address: str) -> str:
-    """What broke a stream. Raises what would end the next one, too."""
+    """Returns the reason why a stream broke. Raises an error that would end the next stream too."""
     final = {"outcome": "final"}
     if details.code == grpc.StatusCode.UNIMPLEMENTED:
         raise StatusError("VERSION_NOT_SUPPORTED", f"the node at {address} runs a release that cannot run sources", final, True)
@@ -121,6 +121,6 @@ def _why(details: Details, address: str) -> str:
 
 
 def _raise_end(end: simple.End) -> None:
-    """Raises all but the end of the job or of its generation, and that after Stop."""
+    """Raises the error of an End, unless the job or its generation has ended, or the End follows Stop."""
     if end.exit_status and not end.job_status and end.reason not in ("SUPERSEDED", "STOPPED"):
         raise StatusError(end.reason, end.message, {"outcome": "final"} if end.exit_status == EXIT_REFUSED else {}, True)

@@ -26,12 +26,12 @@ TIMERS = {TimeDomain.EVENT_TIME: EVENT_TIMERS, TimeDomain.PROCESSING_TIME: "$pro
 
 
 def timer_states(domains: Iterable[TimeDomain] = BOTH) -> list[job.StateDescriptor]:
-    """What the specification of a job has of timers."""
+    """Returns the descriptors of the timer states for a job's specification."""
     return [job.StateDescriptor(name=TIMERS[domain], kind=job.STATE_KIND_TIMERS, type="bytes") for domain in domains]
 
 
 class Operator:
-    """One function in one attempt, or with `task` None while the job is planned."""
+    """One function in one attempt. `task` is None while the job is planned."""
 
     def __init__(self, uid: str, keyed: bool, task: Any = None, flow: Flow | None = None) -> None:
         self.uid, self.keyed, self.task, self.opened = uid, keyed, task, False
@@ -40,8 +40,8 @@ class Operator:
         self.states: list[job.StateDescriptor] = []
         self.operator_states: list[tuple[job.OperatorStateDescriptor, Any]] = []
         self.keys = Keys(task.key_types.get(uid, "") if task else "", nullable=self.flow.definition is not None)
-        self.key: Any = None  # that of the record in hand, as the copy has it
-        self.keyless = False  # the value in hand has no key, though those of another input do
+        self.key: Any = None  # the key of the current record, in the working copy's form
+        self.keyless = False  # the current value has no key, although another input is keyed
         self.tables: list[Table] = []
         self.kept: dict[str, Any] = {}  # the keyed states, by their names
         self.time: Any = OperatorTime(self, task) if task else NoTime()
@@ -88,7 +88,7 @@ class Operator:
         return self.kept.setdefault(descriptor.name, descriptor.open(table, copy))
 
     def operator_state(self, name: str, mode: Any, type_: tuple[Any, ...], key_type: Any = None) -> Any:
-        """Declares one. `type_` are the arguments of Migrations after the name."""
+        """Declares an operator state. `type_` holds the arguments of Migrations after the name."""
         self._declare(name)
         spec, shown = job.OperatorStateDescriptor(name=name, mode=mode), f"operator state {name!r}"
         migrations = Migrations(shown, *type_)
@@ -107,7 +107,7 @@ class Operator:
         if self.opened:
             raise StateError(f"state {name!r}: state may be declared only in open")
         if name in [spec.name for spec in self.states] + [spec.name for spec, _ in self.operator_states]:
-            raise JobProgramError(f"operator {self.uid!r} has two states of the name {name!r}")
+            raise JobProgramError(f"operator {self.uid!r} has two states named {name!r}")
 
     def _state_id(self, name: str) -> int:
         if self.task is None:
@@ -115,10 +115,12 @@ class Operator:
         try:
             return self.task.state_ids[self.uid, name]
         except KeyError:
-            raise StateError(f"the job has no state {name!r} of operator {self.uid!r}: declare it each time") from None
+            raise StateError(
+                f"the job has no state {name!r} of operator {self.uid!r}: declare it in every call of open"
+            ) from None
 
     def hand(self, key: Any, task: Any) -> None:
-        """Takes a current key, without a record."""
+        """Sets the current key without a record."""
         self.key, self.keyless = key, False
         for table in self.tables:
             if key not in table.entries:
@@ -144,5 +146,5 @@ class Operator:
 
 
 def seen_key_types(operators: Iterable[Operator]) -> list[job.KeyType]:
-    """The types of the keys by which operators have state (6.12)."""
+    """Returns the key types of the operators' states (6.12)."""
     return [job.KeyType(operator_uid=one.uid, type=one.keys.stored) for one in operators if one.tables and one.keys.stored]

@@ -20,17 +20,17 @@ BROADCAST = job.OPERATOR_STATE_MODE_BROADCAST
 
 
 class OperatorListState(Generic[T]):
-    """A list in the memory of this process. All operator states of a subtask together may have 128 KiB on the memory backend
-    and 2 MiB on others; a checkpoint that finds more is declined."""
+    """A list in the memory of this process. All operator states of a subtask together may have 128 KiB on the memory backend and
+    2 MiB on others; otherwise the checkpoint is declined."""
 
-    undo: Undo | None = None  # is told of changes, where a record may be undone
+    undo: Undo | None = None  # records changes, if a record may be undone
 
     def __init__(self, codec: Codec, restored: bytes) -> None:
         self._codec = codec
         self._elements = [self._codec.decode(element) for _, element in chunks(restored, False, 1)]
 
     def get(self) -> list[T]:
-        """A copy of the list."""
+        """Returns a copy of the list."""
         return list(map(self._codec.give, self._elements))
 
     def __iter__(self) -> Iterator[T]:
@@ -63,7 +63,9 @@ class OperatorListState(Generic[T]):
 
 
 class BroadcastState(Generic[K, V]):
-    """A map that is the same in all subtasks, as long as the program changes it only by what all of them read."""
+    """A map that is the same in all subtasks, provided that the program changes it only in response to values that all of them
+    receive.
+    """
 
     undo: Undo | None = None
 
@@ -91,7 +93,7 @@ class BroadcastState(Generic[K, V]):
         self._entries.pop(entry, None)
 
     def items(self) -> list[tuple[K, V]]:
-        """A copy of the entries, in the order of the encoded keys."""
+        """Returns a copy of the entries, in the order of the encoded keys."""
         return [(self._keys.decode(key), self._codec.give(self._entries[key])) for key in sorted(self._entries)]
 
     def clear(self) -> None:

@@ -1,4 +1,4 @@
-"""The entries of a map state with their keys in order, for those of which ranges are read."""
+"""The entries of a map state with their keys in sorted order, for maps from which ranges are read."""
 
 from __future__ import annotations
 
@@ -6,21 +6,21 @@ from bisect import bisect_left
 from collections.abc import Mapping
 from typing import Any
 
-LONG = 1024  # keys; in a shorter map it is not worth counting the moves
+LONG = 1024  # keys; in a shorter map, counting the moves is not worthwhile
 MOVES_PER_SORT = 4096  # about how often a key can be moved in the time that it takes to sort it
 
 
 class OrderedMap(dict[bytes, Any]):
-    """Only setting, deleting and `pop` of one key, and `cut`, keep the order: state does nothing else.
+    """A dict that keeps its keys sorted. Only setting, deleting, `pop` and `cut` maintain the order, and state uses nothing else.
 
-    Changes move the keys behind them. Once sorting is cheaper, the order is given up until the next range is read."""
+    A change moves the later keys. Once sorting again would be cheaper, the order is dropped until the next range is read."""
 
     __slots__ = ("_order", "_moved")
 
     def __init__(self, entries: Mapping[bytes, Any]) -> None:
         super().__init__(entries)
         self._order: list[bytes] | None = sorted(entries)
-        self._moved = 0  # keys, since the last range was read
+        self._moved = 0  # keys moved since the last range was read
 
     def _sort(self) -> list[bytes]:
         self._order = sorted(self)
@@ -56,12 +56,14 @@ class OrderedMap(dict[bytes, Any]):
         return default
 
     def between(self, first: bytes, end: bytes) -> list[bytes]:
-        """The keys from one on and before another."""
+        """Returns the keys in a range that includes its start and excludes its end."""
         order, self._moved = self._sort() if self._order is None else self._order, 0
         return order[bisect_left(order, first) : bisect_left(order, end)]
 
     def cut(self, first: bytes, end: bytes) -> None:
-        """Removes the keys from one on and before another. One by one, each would move all keys behind it."""
+        """Removes the keys in a range that includes its start and excludes its end. Removing them one by one would move all later
+        keys each time.
+        """
         order = self._sort() if self._order is None else self._order
         part = slice(bisect_left(order, first), bisect_left(order, end))
         for key in order[part]:
@@ -69,13 +71,13 @@ class OrderedMap(dict[bytes, Any]):
         del order[part]
 
     def first(self, first: bytes) -> bytes | None:
-        """The first key from one on."""
+        """Returns the first key at or after the given one."""
         order, self._moved = self._sort() if self._order is None else self._order, 0
         at = bisect_left(order, first)
         return order[at] if at < len(order) else None
 
     def last(self, first: bytes, end: bytes) -> bytes | None:
-        """The last key from one on and before another."""
+        """Returns the last key in a range that includes its start and excludes its end."""
         order, self._moved = self._sort() if self._order is None else self._order, 0
         after = bisect_left(order, end)
         return order[after - 1] if after and order[after - 1] >= first else None

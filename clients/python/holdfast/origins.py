@@ -1,4 +1,4 @@
-"""Which records of a source the records of a batch are, or come from, and their times (docs/protocol.md, 14.8)."""
+"""The source records from which the records of a batch derive, and their timestamps (docs/protocol.md, 14.8)."""
 
 from __future__ import annotations
 
@@ -10,17 +10,19 @@ from .positions import run_ends, runs
 from .stamps import REVISION, Label, Stamp, Withdrawal
 
 NOWHERE = 0
-"""The number of the split of what comes from no single record."""
+"""The split number of a value that comes from no single record."""
 
 REVISED = 1
-"""The same for what comes from a revised result that cannot be withdrawn. A provisional one has its Label instead."""
+"""The split number of a value that derives from a revised result that cannot be withdrawn. A provisional value has its Label
+instead.
+"""
 
 UNTIMED = -(1 << 63)
-"""The time of a record that the program has left out before it gave times."""
+"""The timestamp of a record that the program filtered out before it assigned timestamps."""
 
 
 class Place(NamedTuple):
-    """A record of a source."""
+    """Identifies a record of a source."""
 
     source: str  # uid of its operator
     topic: str
@@ -38,15 +40,15 @@ class Place(NamedTuple):
 
 
 class Came(NamedTuple):
-    """Where some records come from, and their times, as columns."""
+    """The origins and timestamps of some records, as columns."""
 
     times: list[int]
-    splits: list[Any]  # numbers of Origins.splits, or labels
+    splits: list[Any]  # indexes into Origins.splits, or labels
     offsets: list[int]
 
 
 class Origins:
-    """Those of the current batch. Each column is made when somebody first asks for it."""
+    """The origins of the current batch. Each column is built when it is first requested."""
 
     def __init__(self, assign: pb.Assign) -> None:
         self._source, self._topics = assign.operator_uid, {split.topic for split in assign.splits}
@@ -57,13 +59,13 @@ class Origins:
         self._batch: pb.OutputBatch | None = None
         self._times: list[int] | None = None
         self._kafka_times: list[int] | None = None  # of a source
-        self._assigned: list[int] | None = None  # the times that the program has given instead
+        self._assigned: list[int] | None = None  # the timestamps that the program has assigned instead
         self._piece = range(0)  # the records of a source that are being collected
-        self._runs: list[tuple[int, int]] | None = None  # of a source: numbers of splits, and how many records in a row have each
+        self._runs: list[tuple[int, int]] | None = None  # for a source, split numbers with the lengths of their runs
         self._splits: list[Any] | None = None
         self._offsets: list[int] | None = None
         self.has_labels = self.has_withdrawals = False  # the batch in hand has
-        self.first = 0  # where the records that are taken together begin in the batch
+        self.first = 0  # the index in the batch at which the current run begins
 
     def add(self, splits: Iterable[pb.Split]) -> None:
         """Notes splits that were found later."""
@@ -77,7 +79,7 @@ class Origins:
         self.has_labels = self.has_withdrawals = False
 
     def pieces(self, size: int) -> Iterator[range]:
-        """Yields the indexes of a source's batch in pieces. Each piece has Kafka's times until `set_times` gives it others."""
+        """Yields the indexes of a source's batch in pieces. Each piece has Kafka's times until `set_times` assigns others."""
         for start in range(0, len(self._records), size):
             self._piece, self._times = range(start, min(start + size, len(self._records))), self._kafka_times
             yield self._piece
@@ -91,7 +93,7 @@ class Origins:
         self.has_withdrawals = self.has_labels and any(origin.withdrawal for origin in batch.origins)
 
     def came(self, records: Sequence[int]) -> Came:
-        """Those of the records with these indexes."""
+        """Returns the origins of the records with these indexes."""
         columns = self._all_times(), self._all_splits(), self._all_offsets()
         return Came(*[self._part(column, records) for column in columns])
 
@@ -102,11 +104,11 @@ class Origins:
         return [column[first + record] for record in records] if first else [column[record] for record in records]
 
     def time(self, record: int) -> int:
-        """That of one record; 0 if it has none."""
+        """Returns the timestamp of one record, or 0 if it has none."""
         return (self._times or self._all_times())[self.first + record]
 
     def times(self, records: Sequence[int]) -> list[int]:
-        """Those of some records, as a column."""
+        """Returns the timestamps of some records, as a column."""
         return self._part(self._all_times(), records)
 
     def offset(self, record: int) -> int:
@@ -125,7 +127,7 @@ class Origins:
         return [self._records[run[-1]] for _, run in self.runs(start, stop)]
 
     def times_for_windows(self, records: Sequence[int]) -> Sequence[int]:
-        """The same, where a record with a label has the lowest time."""
+        """Like `times`, but a record with a label gets the lowest possible time."""
         times = self.times(records)
         return [UNTIMED if self.label(r) else at for r, at in zip(records, times)] if self.has_labels else times
 
@@ -135,7 +137,7 @@ class Origins:
         return split if type(split) is Label else REVISION if split == REVISED else None
 
     def withdrawal(self, record: int) -> Withdrawal | None:
-        """Returns what a record withdraws, unless it is a value."""
+        """Returns the withdrawal that a record represents, or None if it is a value."""
         label = self.label(record)
         if label is None or label.stamp is None or not label.stamp.withdrawal:
             return None
@@ -149,8 +151,8 @@ class Origins:
         self._all_times()[self.first + record] = time
 
     def set_times(self, records: Sequence[int], times: list[int]) -> None:
-        """Takes the times that the program gives to records of a source. The others have none."""
-        if self._batch is not None:  # of a source on the nodes, which derive the watermark themselves
+        """Sets the timestamps that the program assigns to records of a source. The other records have none."""
+        if self._batch is not None:  # a source on the nodes, which derive the watermark themselves
             column = self._all_times()
             for record, time in zip(records, times):
                 column[self.first + record] = time
@@ -165,7 +167,7 @@ class Origins:
             column[record] = time
 
     def place(self, record: int) -> Place | None:
-        """The record of a source that it is, or comes from; None if nobody knows."""
+        """Returns the source record that a record is or derives from, or None if that is unknown."""
         split = self._all_splits()[self.first + record]
         if type(split) is Label or split <= REVISED:
             return None
@@ -215,7 +217,7 @@ class Origins:
         return splits
 
     def _splits_of_edge(self, batch: pb.OutputBatch) -> list[Any]:
-        if not batch.record_offsets:  # of a client that says nothing
+        if not batch.record_offsets:  # from a client that sends no origins
             return [NOWHERE] * len(batch.key_lengths)
         numbers = list(map(self._split_of, batch.origins))
         return [numbers[i] for i in batch.record_origins] or numbers[:1] * len(batch.key_lengths)
@@ -235,14 +237,14 @@ class Origins:
         return pb.Origin(operator_uid=uid, topic=topic, partition=partition, offset=offset, revision=split == REVISED)
 
     def columns(self, splits: list[Any], offsets: list[int], stamped: bool) -> dict[str, Any]:
-        """What a batch for other subtasks says of records. Their stamps are left out unless the edge is `stamped`."""
+        """Returns the origin columns of a batch for other subtasks. Stamps are omitted unless the edge is `stamped`."""
         numbers = dict.fromkeys(splits)
         if not stamped and Label in map(type, numbers):
             splits = [split if type(split) is int else REVISED if split.revision else NOWHERE for split in splits]
             numbers = dict.fromkeys(splits)
         if list(numbers) == [NOWHERE]:
             return {}
-        starts: dict[Any, int] = dict(zip(reversed(splits), reversed(offsets)))  # that of the first record of each
+        starts: dict[Any, int] = dict(zip(reversed(splits), reversed(offsets)))  # the offset of each split's first record
         origins = [self._origin_of(number, starts[number]) for number in numbers]
         if len(numbers) == 1:
             return {"origins": origins, "record_offsets": [offset - offsets[0] for offset in offsets]}

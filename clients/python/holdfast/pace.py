@@ -1,4 +1,4 @@
-"""How many records are taken together."""
+"""How many records are processed together."""
 
 from __future__ import annotations
 
@@ -7,24 +7,24 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 SECONDS = 0.05
-"""What the functions at the head of a chain may take for the records that are taken together, about: nothing else happens
-meanwhile, and so no cut (6.1)."""
-GROWTH = 64  # from one time to the next, at most: what a few records took says little
+"""The approximate time that the functions at the head of a chain may spend on one run of records. Nothing else happens meanwhile,
+so no cut can be made (6.1)."""
+GROWTH = 64  # the maximum growth per run, since a few records are a poor sample
 
 
 class Pace:
-    """Takes few records together where functions are slow, and whole batches where they are fast."""
+    """Processes few records together if functions are slow, and whole batches if they are fast."""
 
     def __init__(self) -> None:
         self._records = 0  # nothing is known yet
 
     def records(self, least: int | None) -> int | None:
-        """How many to take, at least as many; None: all, since no function could take long."""
+        """Returns how many records to take, with a lower limit. None means all, because no function could take long."""
         return None if least is None else max(self._records, least)
 
     @contextmanager
     def of(self, records: int) -> Iterator[None]:
-        """Is around the functions at the head of a chain, for as many records."""
+        """A context manager that times the functions at the head of a chain for a number of records."""
         began = time.monotonic()
         yield
         took = max(time.monotonic() - began, 1e-6)

@@ -1,5 +1,4 @@
-"""Looks whether all records of a key come from one partition, which key_by_co_partitioned says of its source
-(docs/protocol.md, 4.9)."""
+"""Checks that all records of a key come from one partition, as key_by_co_partitioned requires (docs/protocol.md, 4.9)."""
 
 from __future__ import annotations
 
@@ -11,8 +10,8 @@ from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
 from .errors import Failure
 
-IMPOSSIBLE = 1e-6  # a chance that nobody has to reckon with
-SEARCHED = 8  # partitions in which each new key is looked for; where there are more, some keys are, which are the same in all
+IMPOSSIBLE = 1e-6  # a probability that is small enough to ignore
+SEARCHED = 8  # partitions searched for each new key; with more, only a sample of keys is searched
 
 
 def murmur2(key: bytes) -> int:
@@ -29,25 +28,24 @@ def murmur2(key: bytes) -> int:
 
 
 HASHES = {
-    "murmur2, the default of Java's producer,": lambda key, n: (murmur2(key) & 0x7FFFFFFF) % n,
-    "CRC32, the default of librdkafka,": lambda key, n: zlib.crc32(key) % n,
+    "murmur2, the default of Java's producer": lambda key, n: (murmur2(key) & 0x7FFFFFFF) % n,
+    "CRC32, the default of librdkafka": lambda key, n: zlib.crc32(key) % n,
 }
 
 
 class Placement:
-    """It is asked about keys that the working copy does not have yet: the others cost nothing."""
+    """Checks the partitions of keys. It sees only keys that are new to the working copy, so other records cost nothing."""
 
     def __init__(self, assign: pb.Assign) -> None:
         self._count = assign.max_parallelism
         self._mine = sorted({split.partition for split in assign.splits})
         one_topic = len({split.topic for split in assign.splits}) == 1
-        self._hashes = HASHES if one_topic else {}  # none: the producers have partitioners of their own, or nobody knows
-        self._chance, self._seen = 1.0, set[bytes]()  # that another partitioner placed all keys so far where these do
+        self._hashes = HASHES if one_topic else {}  # empty if the producers' partitioner is custom or unknown
+        self._chance, self._seen = 1.0, set[bytes]()  # the chance that a custom partitioner matches these hashes so far
         self._only: dict[str, bytes] = {}  # a key that this hash alone explains
 
     def look(self, known: Any, new: Iterable[tuple[Any, tuple[int, Any]]]) -> None:
-        """Judges records with their keys, each of which is new in its partition. `known` has the pairs of partition and key that
-        are there."""
+        """Checks records whose keys are new in their partitions. `known` holds the existing pairs of partition and key."""
         batch: dict[Any, int] = {}
         for record, (partition, key) in new:
             other = batch.setdefault(key, partition)
@@ -59,14 +57,14 @@ class Placement:
                 self._compare(record)
 
     def _elsewhere(self, known: Any, partition: int, key: Any) -> int:
-        """Another partition that has the key, else the same."""
+        """Returns another partition that has the key, or else the same partition."""
         every = len(self._mine) // SEARCHED
         if every > 1 and hash(key) % every:
             return partition
         return next((other for other in self._mine if other != partition and (other, key) in known), partition)
 
     def _compare(self, record: Any) -> None:
-        """Compares the partition of a record with those of the usual partitioners."""
+        """Compares the partition of a record with the partitions that the usual partitioners would choose."""
         key, certain = record.key(), self._chance < IMPOSSIBLE
         if key in self._seen:
             return
@@ -76,7 +74,7 @@ class Placement:
         if not fits and certain:
             where = f"the key {_shown(key)} is in partition {record.partition()}"
             self._spread(
-                record, f"{where}, where none of the hashes puts it that placed the keys before; either the topic has got more "
+                record, f"{where}, which does not match the hash that placed the earlier keys; either the topic has gained "
                 "partitions, or one of its producers has another partitioner"
             )
         if not fits:
@@ -88,13 +86,14 @@ class Placement:
         if self._chance < IMPOSSIBLE:
             self._seen = set()
             if len(self._only) > 1:
-                places = ", and ".join(f"the key {_shown(key)} is where {name} puts it" for name, key in self._only.items())
+                places = ", and ".join(f"the key {_shown(key)} was placed by {name}" for name, key in self._only.items())
                 self._spread(record, f"its producers have different partitioners: {places}")
 
     def _spread(self, record: Any, what: str) -> None:
         raise Failure(
-            f"the topic {record.topic()} is not partitioned by the key: {what}. Records of one key would be processed apart: use "
-            "key_by, or let all producers have one partitioner; `holdfast resume --accept-gap` continues and does not look again",
+            f"the topic {record.topic()} is not partitioned by the key: {what}. Records of one key "
+            "would have separate state: use key_by, or give all producers the same partitioner; "
+            "`holdfast resume --accept-gap` continues without this check",
             errors.ERROR_REASON_STATE_INCOMPATIBLE, partitioning="keys_spread",
         )
 
@@ -104,6 +103,6 @@ def _shown(key: bytes) -> str:
 
 
 def placement(assign: pb.Assign) -> Placement | None:
-    """None where there is nothing to look at."""
+    """Returns a Placement, or None if there is nothing to check."""
     looks = assign.co_partitioned and not assign.partitioning_accepted and assign.max_parallelism > 1
     return Placement(assign) if looks else None

@@ -1,4 +1,4 @@
-"""What becomes of a record, a result of a window, a pair of a join or a timer on which user code fails."""
+"""What happens to a record, a window's result, a join's pair or a timer on which user code fails."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Errors = type[BaseException] | tuple[type[BaseException], ...]
 
 
 class Retry(NamedTuple):
-    """How a unit that fails is tried again. Times are in ms; None stands for what the configuration says."""
+    """How a failed unit is retried. Times are in ms, and None means the configured value."""
 
     initial_backoff: int | None = None
     max_backoff: int | None = None
@@ -20,11 +20,11 @@ class Retry(NamedTuple):
     on: Errors = BaseException
 
     def over(self, defaults: Retry) -> Retry:
-        """Returns these settings, with those of `defaults` where they are missing."""
+        """Returns these settings, with missing ones taken from `defaults`."""
         return Retry(*(default if own is None else own for own, default in zip(self, defaults)))  # type: ignore[arg-type]
 
     def covers(self, error: BaseException) -> bool:
-        """Reports whether an error is retried. A value above a limit stays above it, however long one waits."""
+        """Reports whether an error is retried. A value that exceeds a limit is not, because waiting cannot help."""
         return isinstance(error, self.on) and not isinstance(error, TooLargeError)
 
 
@@ -39,11 +39,11 @@ class RecordErrors(NamedTuple):
     retry: Retry = Retry()
 
     def passes_over(self) -> bool:
-        """Reports whether the job goes on without what has failed."""
+        """Reports whether the job continues without the failed unit."""
         return self.action in ("skip", "dead-letter")
 
     def proto(self) -> Any:
-        """Returns the action of a policy that passes over records, as the specification of the job has it."""
+        """Returns the action of a policy that skips records, for the job's specification."""
         return job.RECORD_ERROR_ACTION_SKIP if self.action == "skip" else job.RECORD_ERROR_ACTION_DEAD_LETTER
 
 
@@ -89,12 +89,12 @@ def retry(
 def error_classes(option: str, on: Errors) -> tuple[type[BaseException], ...]:
     classes = tuple(on) if isinstance(on, (tuple, list)) else (on,)
     if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in classes):
-        raise JobProgramError(f"{option} takes a class of exceptions, or a tuple of them, and got {on!r}")
+        raise JobProgramError(f"{option} takes a class of exceptions, or a tuple of them, but got {on!r}")
     return classes
 
 
 def checked(errors: Any) -> RecordErrors:
-    """Refuses what is no policy."""
+    """Returns a policy after checking that it is one."""
     if not isinstance(errors, RecordErrors):
-        raise JobProgramError(f"on_record_error takes fail(), retry(), skip() or dead_letter(sink), and got {errors!r}")
+        raise JobProgramError(f"on_record_error takes fail(), retry(), skip() or dead_letter(sink), but got {errors!r}")
     return errors

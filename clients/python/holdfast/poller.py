@@ -1,4 +1,4 @@
-"""Reads a source in a thread of its own, so that a barrier never waits for the outside."""
+"""Reads a source in a separate thread, so that a barrier never waits for an external system."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .replay import without_repeats
 from .session import Inbox
 
 BATCH_RECORDS = 4096
-SLOW = 0.1  # s after which the results of a batch are wanted before its end
+SLOW = 0.1  # seconds after which a batch's results are released before it ends
 
 
 @dataclasses.dataclass(slots=True)
@@ -24,22 +24,22 @@ class Batch:
     """Records that were read at once. They have the methods of confluent_kafka.Message."""
 
     records: list[Any] = dataclasses.field(default_factory=list)
-    splits: list[pb.Split] = dataclasses.field(default_factory=list)  # whose first records, from their starts on, follow
+    splits: list[pb.Split] = dataclasses.field(default_factory=list)  # splits that start with this batch
     ends: dict[Split, int] = dataclasses.field(default_factory=dict)  # positions that no record shows
-    last: bool = False  # all splits are at their stops
+    last: bool = False  # all splits have reached their stop offsets
     error: BaseException | None = None
-    watermark: pb.Watermark | None = None  # in place of records of another subtask
+    watermark: pb.Watermark | None = None  # sent by another subtask instead of records
     run_ends: list[int] = dataclasses.field(default_factory=list)  # see `positions.run_ends`; empty: not known
 
 
 class Poller(threading.Thread):
-    """Reads ahead of the processing thread, whose methods are below the line."""
+    """Reads ahead of the processing thread. The methods for that thread are in a separate section below."""
 
     def __init__(self, source: Any, assign: pb.Assign, inbox: Inbox) -> None:
         super().__init__(name="holdfast-poller", daemon=True)
         self._source, self._assign, self._inbox = source, assign, inbox
         self.positions = Positions(assign.splits)
-        self.processing = False  # the processing thread has a batch in hand
+        self.processing = False  # the processing thread is working on a batch
         self._splits = list(self.positions.splits.values())
         self._ready: deque[Batch] = deque()
         self._room, self._stopped = threading.Semaphore(1), threading.Event()
@@ -74,7 +74,7 @@ class Poller(threading.Thread):
             self._drop_repeats(batch)
             last = batch.last
             if batch.splits:
-                self._empty_backlog()  # its records were read from the former starts
+                self._empty_backlog()  # its records were read from the old start offsets
             elif self._backlog or self._is_behind(batch):
                 self._reorder(batch)
             if batch.records or batch.splits or batch.ends or last:
@@ -128,7 +128,7 @@ class Poller(threading.Thread):
         return not self._stopped.is_set()
 
     def _notice_slow(self) -> None:
-        """Lets the processing thread know that somebody waits for its results."""
+        """Tells the processing thread that its batch is slow, and its results should be released."""
         if self.processing and not self._inbox.events:
             self._inbox.put(None, "slow")
 
@@ -142,7 +142,7 @@ class Poller(threading.Thread):
         self.positions.resolve(batch.splits)
         if not self._opened and batch.error is None:
             self._opened = True
-            if self._assign.restored_checkpoint_id:  # a decided checkpoint (6.7)
+            if self._assign.restored_checkpoint_id:  # a completed checkpoint (6.7)
                 self.commit(self.positions_now())
         return batch
 
@@ -151,50 +151,51 @@ class Poller(threading.Thread):
         self.positions.advance(records)
 
     def reach(self, batch: Batch) -> None:
-        """A whole batch is processed."""
+        """Called after a whole batch is processed."""
         self.positions.reach(batch.ends)
 
     def at_ends(self) -> dict[Split, bool]:
-        """Whether each split is known to have nothing that is not processed, in the order in which they were assigned."""
+        """Reports for each split, in the order of assignment, whether it is known to have no unprocessed records."""
         return self.positions.at_ends(self.ends() or {})
 
     def ends(self, since: float = 0.0) -> dict[Split, int] | None:
-        """Where the splits end of which that is known, as of a time.monotonic() or later. None before the reader is open."""
+        """Returns the known ends of the splits, as of a time.monotonic() value or later. Returns None before the reader is open.
+        """
         return self._reader.ends.recent(since) if self._opened else None
 
     def splits_added(self) -> bool:
-        """Whether a topic of the splits has got more partitions since the last call."""
+        """Reports whether a topic of the splits has gained partitions since the last call."""
         return self._opened and self._reader.ends.grown()
 
     def place(self) -> dict[str, int]:
-        """What a cut says of inputs, of which a source has none."""
+        """Returns the position of a cut in the inputs. A source has no inputs."""
         return {}
 
     def resolved(self) -> bool:
         return self.positions.resolved()
 
     def add(self, splits: list[pb.Split]) -> None:
-        """Takes splits that were found later (4.7)."""
+        """Adds splits that were discovered later (4.7)."""
         self._added.extend(self.positions.add(splits))
 
     def set_created_topics(self, ids: Collection[bytes]) -> None:
         self._source.set_created_topics(ids)
 
     def commit(self, positions: list[job.Position]) -> None:
-        """Commits for display. Before the reader is open there is nothing to commit with."""
+        """Commits positions for display. It does nothing before the reader is open."""
         if self._opened:
             self._reader.commit(positions)
 
     def positions_now(self) -> list[job.Position]:
-        """Where reading resumes after the records that were processed."""
+        """Returns the positions at which reading resumes after the processed records."""
         return self.positions.proto(self._reader.high_watermarks if self._opened else {})
 
     def confirm(self, positions: list[job.Position]) -> Callable[[], bool]:
-        """Whether everything before the positions was read from the topics that they name, once that is known."""
+        """Returns a function that reports whether the positions are confirmed to belong to the topics that they name."""
         return self._reader.confirm(positions, lambda: self._inbox.put(None, "confirmed")) if self._opened else lambda: True
 
     def lag(self) -> int | None:
-        """How many offsets are left to the ends of the splits, as far as that is known. Any thread may ask."""
+        """Returns how many offsets remain to the known ends of the splits. Any thread may call it."""
         return self.positions.lag(self._reader.high_watermarks) if self._opened else None
 
     def stop(self) -> None:

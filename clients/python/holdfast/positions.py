@@ -11,18 +11,18 @@ from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 
 Split = tuple[str, int]  # topic, partition
-FEW = 64  # records, among which it does not pay to look for runs
+FEW = 64  # with fewer records, looking for runs is not worthwhile
 
 
 def runs(column: list[Any]) -> list[tuple[Any, int]]:
-    """Returns the values of a column, each with how often it stands there in a row. Most batches come from one partition."""
+    """Returns the values of a column, each with the length of its run. Most batches come from one partition."""
     if column and column[0] == column[-1] and column.count(column[0]) == len(column):
         return [(column[0], len(column))]
     return [(value, len(list(run))) for value, run in groupby(column)]
 
 
 def run_ends(records: list[Any], one_topic: bool) -> list[int]:
-    """Divides records into runs from one split, and returns the index behind each run."""
+    """Divides records into runs from one split, and returns the index after each run."""
     if not records:
         return []
     partitions = map(type(records[0]).partition, records)
@@ -54,12 +54,12 @@ class Positions:
     def __init__(self, splits: Iterable[pb.Split]) -> None:
         self.splits: dict[Split, pb.Split] = {}
         self._next: dict[Split, int] = {}
-        self._last: dict[Split, Any] = {}  # the newest record of each
-        self._ends: dict[Split, int] = {}  # where each ended when it was last read to its end
+        self._last: dict[Split, Any] = {}  # the newest record of each split
+        self._ends: dict[Split, int] = {}  # each split's end when it was last read completely
         self.add(splits)
 
     def add(self, splits: Iterable[pb.Split]) -> list[pb.Split]:
-        """Takes the splits that are not there yet, and returns them."""
+        """Adds the splits that are new, and returns them."""
         added = [split for split in splits if (split.topic, split.partition) not in self.splits]
         for split in added:
             self.splits[split.topic, split.partition] = split
@@ -70,7 +70,7 @@ class Positions:
         return all(split.HasField("start_offset") for split in self.splits.values())
 
     def resolve(self, splits: Iterable[pb.Split]) -> None:
-        """Takes splits with the offsets at which they begin, and what those were read from."""
+        """Sets the start offsets of splits, and the origins of those offsets."""
         for split in splits:
             name = split.topic, split.partition
             self.splits[name], self._next[name] = split, split.start_offset
@@ -81,13 +81,13 @@ class Positions:
         self._last |= last_records(records, self.splits)
 
     def reach(self, ends: dict[Split, int]) -> None:
-        """Takes positions after a whole batch, which may lie beyond its last records."""
+        """Sets the positions after a whole batch, which may lie beyond its last records."""
         for split, offset in ends.items():
             self._next[split] = max(self._next[split], offset)
         self._ends |= ends
 
     def at_ends(self, recent: dict[Split, int]) -> dict[Split, bool]:
-        """Whether everything that each split has is processed. `recent` are the ends that are known to be true still."""
+        """Reports for each split whether all its records are processed. `recent` holds the ends that are known to be current."""
         found = {}
         for name, split in self.splits.items():
             position = self._position(name)
@@ -100,18 +100,18 @@ class Positions:
         return reached if last is None else max(last.offset() + 1, reached)
 
     def passed(self, ends: dict[Split, int]) -> bool:
-        """Whether everything before these offsets is processed."""
+        """Reports whether all records before these offsets are processed."""
         return all(self._position(name) >= end for name, end in ends.items())
 
     def were_at_ends(self, first: dict[Split, int]) -> bool:
-        """Whether each split was read to its end at least once, or to the end that it had at `first`."""
+        """Reports whether each split has been read to its end at least once, or to the end that it had in `first`."""
         stopped = self.at_ends({})
         return all(
             name in self._ends or stopped[name] or name in first and self._position(name) >= first[name] for name in self.splits
         )
 
     def lag(self, high_watermarks: dict[Split, int]) -> int | None:
-        """How many offsets are left to the ends of the splits that are known; None if none is. Any thread may ask."""
+        """Returns how many offsets remain to the known ends of the splits, or None if no end is known. Any thread may call it."""
         left = []
         for name, offset in list(self._next.items()):
             split, last, end = self.splits[name], self._last.get(name), high_watermarks.get(name)
@@ -127,7 +127,7 @@ class Positions:
             offset, epoch = split.start_offset, split.leader_epoch if split.HasField("leader_epoch") else None
             if last is not None:
                 offset, epoch = last.offset() + 1, last.leader_epoch()
-            if reached > offset:  # what follows the last record may be of a later epoch
+            if reached > offset:  # offsets after the last record may have a later epoch
                 offset, epoch = reached, None
             positions.append(job.Position(
                 topic=split.topic, partition=split.partition, next_offset=offset, leader_epoch=-1 if epoch is None else epoch,

@@ -1,4 +1,5 @@
-"""How windows and joins withdraw their results, and keep provisional inputs apart (rules U1 to U3 of docs/model/README.md)."""
+"""How windows and joins withdraw their results, and store provisional inputs separately (rules U1 to U3 of docs/model/README.md).
+"""
 
 from __future__ import annotations
 
@@ -21,10 +22,10 @@ INPUTS = "provisional-inputs"
 The entry OVERFLOW has the latest time of an input for which there was no room."""
 OVERFLOW = b"\0"
 INPUT_TIMERS, DROP_TIMERS = "input:", "drop:"
-"""How the names of timers begin. The first is followed by an origin, and fires when its inputs are final. The second is followed
-by TIME:ORIGIN:VERSION, and removes withdrawn inputs at the end of the batch."""
+"""Prefixes of timer names. The first is followed by an origin, and its timer fires when that origin's inputs are final. The
+second is followed by TIME:ORIGIN:VERSION, and its timer removes withdrawn inputs at the end of the batch."""
 FIRST_PURGE = 1024  # origins in an index
-ENTRY_BYTES = 128  # that an input or its timer takes in state, beside the data
+ENTRY_BYTES = 128  # the overhead of an input or its timer in state
 SIGN = 1 << 63
 
 _KEY = struct.Struct(f">Q{ORIGIN_BYTES}sI")
@@ -42,7 +43,7 @@ class Results:
         """Whether any operator downstream needs stamps."""
         self._unstamped_through = self._task.unstamped_through.get(operator.uid, BEGIN_OF_TIME) if self.stamps else END_OF_TIME
         self.stale: list[Withdrawal] = []
-        """What `end` will emit. A record or a timer clears it when it begins, in case the one before has failed."""
+        """The withdrawals that `end` will emit. Each record or timer clears them first, in case the previous one has failed."""
 
     def may_change(self, time: int) -> bool:
         """Reports whether a first result with a timestamp needs a stamp, because the operator may still change it."""
@@ -57,7 +58,8 @@ class Results:
         return Label(Stamp(self._origin(place), self._task.copy.arrival(), requested), revision)
 
     def withdraw(self, place: Place, time: int) -> None:
-        """Takes back what the current key has emitted for a place so far. That leaves with `end`, after any replacement."""
+        """Withdraws all results that the current key has emitted for a place. `end` emits the withdrawal, after any replacement.
+        """
         if self.can_stamp(time):
             self.stale.append(Withdrawal(Stamp(self._origin(place), self._task.copy.arrival(), withdrawal=True), time))
 
@@ -78,24 +80,24 @@ class Results:
 
 
 class Input(NamedTuple):
-    """A provisional value that is kept apart."""
+    """A provisional value that is stored separately from the operator's final state."""
 
     time: int
     origin: bytes
     number: int
     version: int
     total: int  # with number 0, how many inputs the origin has
-    data: bytes = b""  # what the operator needs to take the value back, or to fold it in
+    data: bytes = b""  # what the operator needs to withdraw the value, or to fold it in
 
     def key(self) -> bytes:
         return _KEY.pack(self.time + SIGN, self.origin, self.number)
 
 
 class Admission(NamedTuple):
-    """What an operator is to do with the current value."""
+    """How an operator must treat the current value."""
 
-    outdated: bool = False  # a newer version is there already, so the value is ignored
-    late: bool = False  # it revises a result that cannot be taken back
+    outdated: bool = False  # a newer version has already arrived, so the value is ignored
+    late: bool = False  # it revises a result that cannot be withdrawn
     provisional: Input | None = None  # it is to be kept apart
     replaced: Sequence[Input] = ()  # the inputs of older versions, which have been removed
     first: Input | None = None  # the input with the number 0, if the value is not the first of its version
@@ -105,15 +107,15 @@ FINAL, LATE, OUTDATED = Admission(), Admission(late=True), Admission(outdated=Tr
 
 
 class Index:
-    """Knows which keys of the subtask have inputs of each origin, because a withdrawal has no key. It is not stored: each attempt
-    reads it from the timers of the inputs, so it is right after a rescale too. It may name keys that have no such inputs any
-    more."""
+    """Maps each origin to the keys of the subtask that have inputs from it, because a withdrawal has no key. The index is not
+    stored. Each attempt rebuilds it from the timers of the inputs, so it is also correct after a rescale. It may list keys whose
+    inputs are already gone."""
 
     def __init__(self, operator: Any) -> None:
         self._operator, self._time = operator, operator.time
-        self._holders: dict[bytes, list[tuple[Any, int]]] = {}  # keys as the working copy has them, with the times of the inputs
+        self._holders: dict[bytes, list[tuple[Any, int]]] = {}  # keys in the working copy's form, with the times of the inputs
         self._loaded, self._latest, self._purge_at = False, BEGIN_OF_TIME, FIRST_PURGE
-        self._bytes: Counter[int] = Counter()  # about what the inputs of each time take in state
+        self._bytes: Counter[int] = Counter()  # the approximate size in state of the inputs of each time
         self._used, self._freed_through = 0, BEGIN_OF_TIME
 
     def load(self) -> None:
@@ -126,12 +128,14 @@ class Index:
         self._loaded = True
 
     def count(self, time: int, size: int) -> None:
-        """Notes that the inputs of a time take more bytes, or fewer."""
+        """Adds bytes, which may be negative, to the size of the inputs with a timestamp."""
         self._bytes[time] += size
         self._used += size
 
     def has_room(self) -> bool:
-        """The node's word may come too late for a burst of results, so half of the limit of a state is the most."""
+        """Reports whether more inputs fit. The node's warning may come too late for a burst of results, so inputs may use only
+        half of a state's limit.
+        """
         task, passed = self._operator.task, self._time.passed
         if passed > self._freed_through:
             self._freed_through = passed
@@ -139,7 +143,7 @@ class Index:
         return bool(task.time.has_room and (not task.max_state_bytes or self._used < task.max_state_bytes // 2))
 
     def is_empty(self) -> bool:
-        """Reports whether all inputs that any key has had are final and folded in."""
+        """Reports whether no key has provisional inputs left."""
         self.load()
         return bool(self._latest <= self._time.passed)
 
@@ -169,8 +173,8 @@ class Index:
         self._purge_at = max(FIRST_PURGE, 2 * len(self._holders))
 
     def withdraw(self, withdrawal: Withdrawal) -> None:
-        """Sets a timer for each key that has inputs of the origin. Timers fetch their states together, and a checkpoint has
-        them."""
+        """Sets a timer for each key that has inputs of the origin. It uses timers because their states are fetched in one
+        request, and because checkpoints include them."""
         self.load()
         origin, version = withdrawal.stamp[:2]
         for key, time in self._holders.get(origin, ()):
@@ -184,7 +188,7 @@ def is_input_timer(domain: Any, name: str) -> bool:
 
 
 class Inputs:
-    """Keeps the provisional inputs of an operator apart until they are final. Its methods are about the current key."""
+    """Stores the provisional inputs of an operator separately until they are final. Its methods apply to the current key."""
 
     def __init__(self, operator: Any, declares: bool = True) -> None:
         """An operator that gets no provisional values has the state only if an earlier version of the program had it."""
@@ -198,7 +202,7 @@ class Inputs:
             self._task.withdrawals.takers[operator.uid] = self._index.withdraw
 
     def admit(self, label: Label | None, time: int) -> Admission:
-        """Looks at the label of the current value, which is final once data time has reached `time`."""
+        """Decides from its label how to treat the current value, which is final once data time has reached `time`."""
         if label is None:
             return FINAL
         stamp = label.stamp
@@ -225,7 +229,7 @@ class Inputs:
         self._index.count(new.time, 0 if admitted.replaced else len(data) + ENTRY_BYTES)
         if admitted.first is not None:
             self.replace(admitted.first._replace(total=admitted.first.total + 1), admitted.first.data)
-        elif not admitted.replaced:  # or else the index has the key already
+        elif not admitted.replaced:  # otherwise the index already has the key
             self._index.add(new.origin, new.time)
         return True
 
@@ -262,7 +266,9 @@ class Inputs:
         return Input(time - SIGN, origin, number, version, total, value[_HEAD.size :])
 
     def _take_origin(self, first: Input) -> list[Input]:
-        """Removes and returns the first input of an origin, and those after it. It reads no range, which would need the order."""
+        """Removes and returns all inputs of an origin, starting with the first. It avoids reading a range, which would need
+        sorted keys.
+        """
         inputs = [first, *filter(None, (self._get(first._replace(number=number).key()) for number in range(1, first.total)))]
         for kept in inputs:
             self._map.remove(kept.key())
@@ -284,7 +290,7 @@ class Inputs:
         return list(filter(None, map(self._get, self._keys(first, last))))
 
     def first_time(self, start: int = BEGIN_OF_TIME) -> int | None:
-        """Returns the earliest time from some time on that has inputs."""
+        """Returns the earliest timestamp with inputs at or after the given time."""
         if not self.exist or start > END_OF_TIME or self._index.is_empty():
             return None
         key = self._map._ordered().first(_key_before(start))
@@ -311,7 +317,7 @@ class Inputs:
         self._map.put(kept.key(), _HEAD.pack(kept.version, kept.total) + data)
 
     def forget(self, inputs: Sequence[Input]) -> None:
-        """Removes inputs before they are final. No withdrawal finds them any more."""
+        """Removes inputs before they are final. Later withdrawals do not find them."""
         for kept in inputs:
             self._map.remove(kept.key())
             self._index.count(kept.time, -len(kept.data) - ENTRY_BYTES)

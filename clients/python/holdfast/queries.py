@@ -74,7 +74,8 @@ class QueryClient:
             too_old = too_old + 1 if details.code == grpc.StatusCode.UNIMPLEMENTED else 0
             if details.code not in RETRIED or too_old == len(known):
                 raise details.error()
-            cause = details if cause is None or details.reason else cause  # a node says more than a broken connection
+            # a node's error is more informative than a broken connection
+            cause = details if cause is None or details.reason else cause
             self._current = (first + tries + 1) % len(known)
             self._channels.pop(address, None)  # it closes when the calls of other threads have ended
             if (tries + 1) % len(known) == 0:
@@ -91,7 +92,7 @@ class QueryClient:
 
 
 class StateQuery:
-    """Reads one state from the newest completed checkpoint, so a failure never takes an answer back. `QueryClient.state` creates
+    """Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. `QueryClient.state` creates
     it. Its methods raise StatusError if a node refuses the query, or if none answers in time."""
 
     def __init__(
@@ -107,7 +108,7 @@ class StateQuery:
         ))
 
     def live(self) -> StateQuery:
-        """Returns a query for the working state, which is fresher but goes back after a failure."""
+        """Returns a query for the working state, which is fresher but may be rolled back after a failure."""
         return self._with(live=True)
 
     def entry(self, map_key: Any) -> StateQuery:

@@ -14,48 +14,48 @@ from typing import Any
 from .errors import ExecutionError
 
 STEADY = 10.0
-"""s that a program has to live with its job until it counts as ready: a deployment then ends the program before it, which has
-a checkpoint to complete first."""
+"""The seconds that a program must run its job before it counts as ready. A deployment then stops the previous program, which
+needs time to complete a checkpoint first."""
 HEALED = 120.0
-"""s for which a program whose attempt failed is not ready, unless another attempt holds: above the longest usual pause before a
-restart."""
-EVERY = 0.25  # s between two looks whether the file is right
+"""The seconds for which a program is not ready after a failed attempt, unless a new attempt runs steadily. This exceeds the
+longest usual pause before a restart."""
+EVERY = 0.25  # seconds between checks of the readiness file
 
 
 class Readiness:
-    """Any thread may call it."""
+    """Tracks whether the program is ready. Any thread may call its methods."""
 
     def __init__(self) -> None:
-        self._at, self._lock = math.inf, threading.Lock()  # when it is ready, if nothing happens until then
+        self._at, self._lock = math.inf, threading.Lock()  # when the program becomes ready, unless something happens first
 
     def ready(self) -> bool:
         return time.monotonic() >= self._at
 
     def admitted(self) -> None:
-        """The cluster has taken the submission."""
+        """Notes that the cluster has accepted the submission."""
         with self._lock:
             if not self.ready():
                 self._at = time.monotonic() + STEADY
 
     def stands_by(self, failed: bool) -> None:
-        """Another release has the job. One that failed on trial is not ready, or its deployment would end the release that took
-        its place."""
+        """Notes that another release runs the job. A release that failed its trial does not count as ready, because its
+        deployment would then stop the release that replaced it."""
         with self._lock:
             self._at = math.inf if failed else time.monotonic()
 
     def began(self) -> None:
-        """An attempt of a subtask has begun."""
+        """Notes that an attempt of a subtask has begun."""
         with self._lock:
             self._at = min(self._at, time.monotonic() + STEADY)
 
     def failed(self) -> None:
-        """An attempt has failed."""
+        """Notes that an attempt has failed."""
         with self._lock:
             self._at = time.monotonic() + HEALED
 
 
 class Probe:
-    """Answers for a Readiness where the environment asks for it: by a file that exists while the program is ready
+    """Answers readiness probes, if the environment configures them: with a file that exists while the program is ready
     (HOLDFAST_READY_FILE), and over HTTP (HOLDFAST_READY_ADDRESS)."""
 
     def __init__(self, readiness: Readiness) -> None:
@@ -104,7 +104,7 @@ class Probe:
             self._remove()
 
     def _remove(self) -> None:
-        """Removes the file. It is always empty, so anything else at its path is somebody else's."""
+        """Removes the file. The readiness file is always empty, so a file with content belongs to somebody else."""
         with contextlib.suppress(FileNotFoundError):
             found = os.lstat(self._file)
             if not stat.S_ISREG(found.st_mode) or found.st_size:
@@ -132,7 +132,7 @@ def _serve(address: str, readiness: Readiness) -> Any:
         do_HEAD = do_GET
 
         def log_message(self, format: str, *args: Any) -> None:
-            """Probes are not worth a line."""
+            """Suppresses the log line for each probe."""
 
     host, _, port = address.rpartition(":")
     server = socketserver.ThreadingTCPServer((host.strip("[]"), int(port)), Handler, bind_and_activate=False)

@@ -1,4 +1,4 @@
-"""The policies of a job for what fails, and the sinks of its dead letters (docs/failed-records.md)."""
+"""A job's policies for failed records, and the sinks of its dead letters (docs/failed-records.md)."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ CONNECTION = (
     "bootstrap.servers", "client.", "security.", "sasl.", "ssl.", "https.", "enable.ssl.", "enable.sasl.", "oauth", "socket.",
     "broker.",
 )
-"""Where the names of properties begin that a producer beside a source takes from it."""
+"""The prefixes of the properties that a dead-letter producer inherits from its source."""
 
 
 class Policies:
     """The policy of a job and those of its operators."""
 
     def __init__(self, nodes: Iterable[Node], errors: RecordErrors, retry: Retry, bounds: Bounds) -> None:
-        """`retry` has the times for policies that name none."""
+        """`retry` holds the default times for policies that set none."""
         self._nodes, self._bounds = list(nodes), bounds
         self._errors = errors._replace(retry=errors.retry.over(retry))
         self._own = {node.uid: node.errors._replace(retry=node.errors.retry.over(retry)) for node in self._nodes if node.errors}
@@ -52,7 +52,8 @@ class Policies:
         return list(dict.fromkeys(chain(of_chains, *self._of_operators.values())))
 
     def apply(self, task: Task, job_name: str, letters: Callable[[str], Letters] | None = None) -> None:
-        """Gives a complete chain its policies. `letters` stands in for the sinks, by the uid of an operator or "" for the job."""
+        """Sets the policies of a complete chain. `letters` replaces the sinks, and is keyed by operator uid or by "" for the job.
+        """
         default = self._policy(self._errors, lambda: letters("") if letters else self._letters_of_chain(task, job_name))
         own = {
             uid: self._policy(errors, lambda: letters(uid) if letters else self._letters_of(uid, task, job_name))  # noqa: B023
@@ -115,7 +116,7 @@ def _of_operator(node: Node, begins_chain: bool, checkpoints: bool) -> list[Node
 
 
 def sink_of(errors: RecordErrors, source: Any, checkpoints: bool) -> KafkaSink:
-    """Where the dead letters of a source go."""
+    """Returns the sink for the dead letters of a source."""
     sink = errors.sink
     if not sink:
         raise JobProgramError(
@@ -129,13 +130,13 @@ def sink_of(errors: RecordErrors, source: Any, checkpoints: bool) -> KafkaSink:
         if source.has_secrets:
             guarantee = DeliveryGuarantee.EXACTLY_ONCE  # only the nodes can log in
             if not checkpoints:
-                raise JobProgramError("the source runs on the nodes with their secret, so its dead letters need checkpoints")
+                raise JobProgramError("the source runs on the nodes and uses their secret, so its dead letters need checkpoints")
         sink = KafkaSink(sink, {k: v for k, v in source.properties.items() if k.startswith(CONNECTION)}, guarantee)
     if getattr(sink, "has_format", False):
         raise JobProgramError("dead letters are written as they were read, so their Kafka sink cannot have a format")
     spec = sink.spec()
     if isinstance(source, KafkaSource) and _reads(source, spec):
-        raise JobProgramError(f"the source reads the dead-letter topic {spec.topics[0]}: its records would come again and again")
+        raise JobProgramError(f"the source reads the dead-letter topic {spec.topics[0]}: its failed records would loop forever")
     return sink
 
 

@@ -1,4 +1,5 @@
-"""Which release a program is: HOLDFAST_RELEASE, else a hash of the program's own code. Another release takes over its job."""
+"""The release of a program: HOLDFAST_RELEASE, or else a hash of the program's own code. A different release takes over the job.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +17,11 @@ from ._proto import job_pb2 as job
 from .errors import JobProgramError
 
 MAX_RELEASE = 128  # characters
-DIGITS = 12  # of a hash, which tell the releases of a program apart
+DIGITS = 12  # digits of a hash that name a release
 
 
 def complete(request: job.SubmitRequest) -> None:
-    """Adds to a submission what the environment says of it, beside its id."""
+    """Adds the details from environment variables to a submission, apart from its id."""
     request.release = release()
     fresh = os.environ.get("HOLDFAST_FRESH") or "false"
     if fresh.lower() not in ("true", "false", "1", "0"):
@@ -28,14 +29,14 @@ def complete(request: job.SubmitRequest) -> None:
     request.fresh = fresh.lower() in ("true", "1")
     replaces = os.environ.get("HOLDFAST_REPLACES_GENERATION") or "0"
     if not replaces.isdecimal() or int(replaces) >= 1 << 32 or replaces != "0" and not int(replaces):
-        raise JobProgramError(f"HOLDFAST_REPLACES_GENERATION must be a number from 1, but is {replaces!r}")
+        raise JobProgramError(f"HOLDFAST_REPLACES_GENERATION must be a number of at least 1, but is {replaces!r}")
     request.replaces_generation = int(replaces)
     dropped = os.environ.get("HOLDFAST_DROP_STATES", "").split(",")
     request.dropped_states.extend(state.strip() for state in dropped if state.strip())
 
 
 def release() -> str:
-    """What the environment says, else what the code does."""
+    """Returns the release that the environment names, or else a hash of the code."""
     name = os.environ.get("HOLDFAST_RELEASE") or program_release()
     if len(name.encode()) > MAX_RELEASE:
         raise JobProgramError(f"HOLDFAST_RELEASE has {len(name.encode())} bytes, at most {MAX_RELEASE} are allowed")
@@ -43,8 +44,8 @@ def release() -> str:
 
 
 def program_release() -> str:
-    """A hash of the source files of the main program, and of the modules that it has imported from outside of the standard
-    library and of installed packages. The package that calls `execute` counts as the program's own, installed or not."""
+    """Returns a hash of the source files of the main program, and of the modules that it has imported from outside of the
+    standard library and of installed packages. The package that calls `execute` counts as the program's own, installed or not."""
     digest = hashlib.sha256()
     for name, source in (("__main__", _main()), *_modules()):
         digest.update(f"{name} {len(source)}\n".encode())
@@ -53,16 +54,16 @@ def program_release() -> str:
 
 
 def _main() -> bytes:
-    """The code of the main program. A notebook has its cells, and `python -c` and `python -` have the compiled module."""
+    """Returns the code of the main program: the cells of a notebook, or the compiled module for `python -c` and `python -`."""
     main = sys.modules["__main__"]
-    if getattr(sys, "frozen", False):  # one executable has it all
+    if getattr(sys, "frozen", False):  # a single executable contains everything
         with open(sys.executable, "rb") as file:
             return file.read()
     if source := _source(main):
         return source
     cells = getattr(main, "In", None)
     if isinstance(cells, list) and hasattr(main, "get_ipython"):
-        return "\n".join(dict.fromkeys(map(str, cells))).encode()  # one that was run again says nothing new
+        return "\n".join(dict.fromkeys(map(str, cells))).encode()  # a cell that was run again adds nothing
     frame = sys._current_frames().get(threading.main_thread().ident or 0)
     while frame is not None:
         if frame.f_code.co_name == "<module>" and frame.f_globals is vars(main):
@@ -72,12 +73,12 @@ def _main() -> bytes:
 
 
 def _code(code: types.CodeType) -> Iterator[str]:
-    """What a compiled function does, without the places of its lines."""
+    """Returns the content of a compiled function, without its line numbers."""
     yield f"{code.co_name} {code.co_names} {code.co_varnames} {code.co_code.hex()}"
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from _code(constant)
-        else:  # the order of a set is another one in each process
+        else:  # the order of a set differs between processes
             yield repr(sorted(map(repr, constant)) if isinstance(constant, frozenset) else constant)
 
 
@@ -95,7 +96,7 @@ def _modules() -> list[tuple[str, bytes]]:
 
 
 def _installed() -> Iterable[str]:
-    """Directories of modules that are not the program's."""
+    """Returns the directories of modules that do not belong to the program."""
     paths = sysconfig.get_paths()
     folders = [paths[kind] for kind in ("stdlib", "platstdlib", "purelib", "platlib")]
     folders += [*site.getsitepackages(), site.getusersitepackages()]
@@ -103,7 +104,7 @@ def _installed() -> Iterable[str]:
 
 
 def _caller() -> str:
-    """The module that calls `execute`."""
+    """Returns the module that calls `execute`."""
     frame: types.FrameType | None = sys._getframe()
     while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == __package__:
         frame = frame.f_back
@@ -111,7 +112,7 @@ def _caller() -> str:
 
 
 def _source(module: Any) -> bytes:
-    """The file of a module, also of one in an archive; empty without a file."""
+    """Returns the content of a module's file, even inside an archive. It is empty if there is no file."""
     path = getattr(module, "__file__", None)
     if not isinstance(path, str):
         return b""

@@ -1,4 +1,4 @@
-"""Rolling aggregates of a keyed stream, as PyFlink has them: each value gives the result of its key so far."""
+"""Rolling aggregates of a keyed stream, as in PyFlink. Each value emits the result of its key so far."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ Combine = Callable[[Any, Any], Any]
 
 
 class Rolling(MapFunction):
-    """Combines each value with the result of its key so far, which it keeps."""
+    """Combines each value with its key's result so far, and stores the new result."""
 
     def __init__(self, function: Any, type_: Any) -> None:
-        Reduced(function)  # refuses what is no function of two values
+        Reduced(function)  # rejects anything but a function of two values
         self._function, self._type, self.__name__ = function, type_, default_name(function) or "reduce"
 
     def open(self, runtime_context: RuntimeContext) -> None:
@@ -46,7 +46,8 @@ class Rolling(MapFunction):
 
 
 def of_field(name: str, position: Position) -> Combine:
-    """Returns the function of `sum`, `min` or `max`: it changes one field, and the others stay those of the key's first value."""
+    """Returns the function for `sum`, `min` or `max`. It changes one field, and keeps the other fields of the key's first value.
+    """
     _check(name, position)
     combine: Combine = {"sum": Sum, "min": Min, "max": Max}[name]().merge
 
@@ -58,7 +59,7 @@ def of_field(name: str, position: Position) -> Combine:
 
 
 def by_field(name: str, position: Position) -> Combine:
-    """Returns the function of `min_by` or `max_by`: it chooses a whole value, and of two equal ones the earlier."""
+    """Returns the function for `min_by` or `max_by`. It chooses a whole value, and prefers the earlier of two equal ones."""
     _check(name, position)
     better = operator.lt if name == "min_by" else operator.gt
 
@@ -72,7 +73,7 @@ def by_field(name: str, position: Position) -> Combine:
 
 def _check(name: str, position: Position) -> None:
     if type(position) not in (int, str):
-        raise JobProgramError(f"{name} takes the index or the name of a field, and got {position!r}; for a function use reduce")
+        raise JobProgramError(f"{name} takes the index or the name of a field, but got {position!r}; for a function use reduce")
 
 
 def _indexed(value: Any, position: Position) -> bool:
@@ -100,7 +101,7 @@ def _with(value: Any, position: Position, field: Any) -> Any:
         value[position] = field
     elif isinstance(position, str):
         value = copy.copy(value)
-        object.__setattr__(value, position, field)  # also of a frozen dataclass
+        object.__setattr__(value, position, field)  # works for a frozen dataclass too
     else:
         value = field
     return value

@@ -68,7 +68,7 @@ def _untagged(value: Any, branches: list[Any]) -> Any:
 
 
 def without_union_tags(row: Any, type_: Any) -> bytes:
-    """Replaces `{"long": 7}` by `7` wherever the type has a union, such as `int | str`, that takes no object."""
+    """Replaces `{"long": 7}` by `7` wherever the type has a union, such as `int | str`, that accepts no object."""
     return _print(_adapted(_parse(row), type_, _untagged))
 
 
@@ -91,7 +91,7 @@ def respelled(row: Any, type_: Any) -> bytes:
 
 
 def make_row_model(kind: Any, found: Any) -> Any:
-    """Makes a pydantic model of a row. By itself, pydantic would take the base64 of bytes for their content."""
+    """Builds a pydantic model from a row. By itself, pydantic would not decode the base64 of bytes."""
     if not is_model(kind) or not _has_bytes(kind):
         return make_model(kind, found)
     return kind.model_validate(_adapted(found, kind, _decoded), strict=False)

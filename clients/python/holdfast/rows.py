@@ -29,8 +29,8 @@ _members = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
 
 
 class _Decoder:
-    """Reads JSON of a type, and also takes numbers as text and Avro's unions. msgspec's lax mode alone would guess the unit of a
-    numeric time."""
+    """Decodes JSON into a type, and also accepts numbers as strings and Avro's unions. msgspec's lax mode alone would guess the
+    unit of a numeric time."""
 
     def __init__(self, type_: Any) -> None:
         self._type = type_
@@ -51,7 +51,7 @@ class _Decoder:
 
 
 class RowReader:
-    """Makes values of one type from rows."""
+    """Converts rows into values of one type."""
 
     def __init__(self, type_: Any) -> None:
         self._kind, self._name = parts(type_)[0], getattr(type_, "__name__", str(type_))
@@ -130,7 +130,7 @@ class _Envelope(msgspec.Struct):
 
 
 class ChangeReader:
-    """Makes changes whose rows have one type."""
+    """Converts rows into changes whose rows have one type."""
 
     def __init__(self, type_: Any) -> None:
         self._rows, self._decode = RowReader(type_), msgspec.json.Decoder(_Envelope).decode

@@ -28,13 +28,13 @@ SECOND_DIGITS = {"s": 0, "ms": 3, "us": 6, "ns": 9, "ps": 12, "fs": 15, "as": 18
 
 
 def _duration(count: int, unit: str) -> str:
-    """Returns ISO 8601 for a number of NumPy's units."""
+    """Formats a duration, given in one of NumPy's units, as ISO 8601."""
     sign = "-" if count < 0 else ""
     if unit in SECOND_DIGITS:
         return f"{sign}PT{Decimal(f'{abs(count)}e-{SECOND_DIGITS[unit]}'):f}S"
     if unit in ("Y", "M", "W", "D"):
         return f"{sign}P{abs(count)}{unit}"
-    raise TypeError(f"a row has no form for a timedelta64 with the unit {unit!r}")
+    raise TypeError(f"a row cannot contain a timedelta64 with the unit {unit!r}")
 
 
 def _from_array_library(value: Any) -> Any:
@@ -53,7 +53,7 @@ def _from_array_library(value: Any) -> Any:
     if type(found) is not type(value):
         return found
     if kind != "f":
-        raise TypeError(f"a row has no form for a {type(value).__name__}")
+        raise TypeError(f"a row cannot contain a {type(value).__name__}")
     return str(value) if math.isfinite(value) else float(value)  # a longdouble has more digits than a float
 
 
@@ -93,7 +93,7 @@ def _converted(value: Any) -> Any:
     for base, convert in SUBCLASSES:
         if isinstance(value, base):
             return convert(value)
-    raise TypeError(f"a row has no form for a {kind.__name__}")
+    raise TypeError(f"a row cannot contain a {kind.__name__}")
 
 
 _encode, _pack = msgspec.json.Encoder().encode, msgspec.msgpack.Encoder().encode
@@ -153,7 +153,7 @@ def to_row(value: Any) -> bytes:
 
 
 def _in_notation(value: Any) -> Any:
-    """Names the floats that JSON lacks, and marks bytes."""
+    """Replaces the floats that JSON lacks with their names, and marks bytes."""
     if isinstance(value, dict):
         return {name: _in_notation(field) for name, field in value.items()}
     if isinstance(value, (list, tuple)):

@@ -13,8 +13,8 @@ from ._proto import probe_pb2 as probe
 from .failures import Moved, Unit, text
 
 TEXT_BYTES = 1 << 10
-DROPS_PER_SECOND = 5  # late records of an operator that are sampled, and failed ones
-MAX_PENDING = 200  # samples that wait for a heartbeat; the oldest give way
+DROPS_PER_SECOND = 5  # late records sampled per operator and second, and as many failed ones
+MAX_PENDING = 200  # samples that wait for a heartbeat; the oldest are dropped
 
 Each = Callable[[Any], Any]
 T = TypeVar("T")
@@ -27,12 +27,12 @@ def cut(whole: str, limit: int = TEXT_BYTES) -> str:
 
 
 def drained(queue: deque[T]) -> list[T]:
-    """Removes and returns what a queue has, while other threads may add to it."""
+    """Removes and returns the items of a queue, while other threads may add to it."""
     return [queue.popleft() for _ in range(len(queue))]
 
 
 def shown(value: Any) -> str:
-    """Returns a value as text. Looking at a value never fails a job."""
+    """Returns a value as text. Formatting never fails the job."""
     try:
         if isinstance(value, bytes):
             try:
@@ -59,7 +59,7 @@ class Tap:
         self._samples.emitted(self.names, value, timestamp)
 
     def intercept(self, out: Each, replace: Callable[[Each], None]) -> None:
-        """Has `out` replaced by a function that samples while the tap is open, so that a value costs nothing at other times."""
+        """Replaces `out` with a sampling function while the tap is open, so that a value costs nothing at other times."""
 
         def sampling(value: Any) -> None:
             self.add(value, self._samples.timestamp())
@@ -82,7 +82,7 @@ class Samples:
         self._taps: dict[int, Tap] = {}
         self._wanted: dict[str, tuple[int, float]] = {}  # by operator: how many records, and until when
         self._lock = threading.Lock()
-        self._quotas: dict[tuple[int, str], tuple[int, int]] = {}  # by kind and operator: a second, and the records in it
+        self._quotas: dict[tuple[int, str], tuple[int, int]] = {}  # by kind and operator: a second, and the records sampled in it
 
     def tap(self, slot: int) -> Tap:
         """Returns the tap of the output that a slot of the totals counts."""
@@ -95,7 +95,7 @@ class Samples:
             self._switch()
 
     def _switch(self) -> None:
-        """Forgets the peeks that have ended, and opens just the taps of the others."""
+        """Forgets the peeks that have ended, and leaves open only the taps of the other peeks."""
         self._wanted = {name: (left, until) for name, (left, until) in self._wanted.items() if left and time.monotonic() < until}
         for tap in self._taps.copy().values():
             tap.switch(not tap.names.isdisjoint(self._wanted))

@@ -6,8 +6,8 @@
             totals.put(user, cents / 100)
         print(new.commit())  # holdfast run --from-savepoint begins from it
 
-A node reads and writes the files, so that a program needs no rights on the storage: paths are as `holdfast savepoint` has
-them, and lie below the allowed roots of the node."""
+A node reads and writes the files, so the program needs no access to the storage. Paths have the same form as for `holdfast
+savepoint`, and must be below the node's allowed roots."""
 
 from __future__ import annotations
 
@@ -58,9 +58,9 @@ class Entry:
     value: Any
     map_key: Any = None
     updated: datetime | None = None
-    """When it was written last, of a state that is declared with a TTL. Without it, it is written as of now."""
+    """The time of the last write, for a state with a TTL. When writing an entry, the default is now."""
     partition: int = 0
-    """That of the source, where the stream is co-partitioned; else it says nothing."""
+    """The source partition of the key if the stream is co-partitioned. Otherwise it has no meaning."""
     of_map: bool = False
 
     def __iter__(self) -> Iterator[Any]:
@@ -80,12 +80,12 @@ def create(directory: str, addresses: Iterable[str] = ()) -> Draft:
 
 
 def _url(path: str) -> str:
-    """A path, which means the same on each node, as the URL that nodes know it by."""
+    """Converts a path, which must be valid on every node, into the URL that the nodes use."""
     return f"file://{path}" if path.startswith("/") else path
 
 
 def _connect(addresses: Iterable[str]) -> grpc.Channel:
-    """A connection to the first node that answers."""
+    """Returns a connection to the first node that answers."""
     known, problems = nodes.named_or_default(addresses), []
     for address in known.known:
         channel = known.connect(address)
@@ -99,7 +99,7 @@ def _connect(addresses: Iterable[str]) -> grpc.Channel:
 
 
 class _Closing:
-    """What is closed at the end of its `with`."""
+    """An object that is closed at the end of its `with` block."""
 
     def close(self) -> None:
         raise NotImplementedError
@@ -121,13 +121,13 @@ class Savepoint(_Closing):
         )
         try:
             self.description: pb.SnapshotDescription = describe(pb.DescribeSnapshotRequest(path=path)).snapshot
-            """What is in it: the job, its operators with their states, and the positions of the sources."""
+            """The content of the savepoint: the job, its operators with their states, and the positions of the sources."""
         except grpc.RpcError as error:
             channel.close()
             raise _refused(error) from None
 
     def close(self) -> None:
-        """Ends the connection. The savepoint stays."""
+        """Closes the connection. It does not delete the savepoint."""
         self._channel.close()
 
     def read(self, operator: str, state: StateDescriptor, key_type: Any = str) -> Iterator[Entry]:
@@ -148,7 +148,7 @@ class Savepoint(_Closing):
                 yield Entry(key, values.give(values.decode(value)), inner, at, entry.key_group, in_map is not None)
 
     def _key_type(self, operator: str) -> str:
-        """The type of the keys of an operator, where the savepoint has it."""
+        """Returns the key type of an operator, if the savepoint records it."""
         inputs = (one for known in self.description.operators if known.operator.uid == operator for one in known.operator.inputs)
         return next((str(one.key_type) for one in inputs if one.key_type), "")
 
@@ -178,7 +178,7 @@ class Savepoint(_Closing):
         }
 
     def _mode(self, operator: str, name: str) -> Any:
-        """How a list is dealt out, which a program says by the function that it calls."""
+        """Returns how an operator list is redistributed. A program chooses that through the function that it calls."""
         for one in self.description.operators:
             for state in one.operator.operator_states:
                 if one.operator.uid == operator and state.name == name:
@@ -196,7 +196,7 @@ class Savepoint(_Closing):
         except grpc.RpcError as error:
             raise _refused(error) from None
         finally:
-            answers.cancel()  # where not everything was read
+            answers.cancel()  # in case the caller stops early
 
     def change(self, directory: str) -> Draft:
         """Starts a new savepoint as a copy of this one, including its positions and unpublished output, for the program to
@@ -207,7 +207,7 @@ class Savepoint(_Closing):
 def _broadcast(
     name: str, key_type: Any, type_: Any, type_version: int, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
 ) -> tuple[job.OperatorStateDescriptor, Codec, Codec]:
-    """The declaration of a broadcast map, and the codecs of its keys and values."""
+    """Returns the declaration of a broadcast map, and the codecs of its keys and values."""
     shown = f"operator state {name!r}"
     migrations, keys = Migrations(shown, type_, type_version, migrate, renamed), map_keys(shown, key_type)
     spec = job.OperatorStateDescriptor(name=name, mode=job.OPERATOR_STATE_MODE_BROADCAST, map_key_type=keys.name)
@@ -216,12 +216,12 @@ def _broadcast(
 
 
 def _keys_in_map(state: StateDescriptor) -> Codec | None:
-    """The codec of the keys of maps, None for a state that has none."""
+    """Returns the codec for the keys of a map state, or None for other states."""
     return map_keys(f"state {state.name!r}", state.key_type) if isinstance(state, MapStateDescriptor) else None
 
 
 def _parts(kind: Any, timed: bool, value: bytes) -> Iterable[tuple[int, bytes, bytes]]:
-    """The time, the key in the map and the value of what an entry has."""
+    """Splits a stored entry into its parts, each with its time, its map key and its value."""
     if kind == job.STATE_KIND_LIST:
         return [(at, b"", element) for at, element in chunks(value, timed, 1)]
     if kind == job.STATE_KIND_MAP:
@@ -271,11 +271,11 @@ class Draft(_Closing):
         self._change(operator_uid=operator, max_parallelism=number)
 
     def remove_operator(self, operator: str) -> None:
-        """Leaves out an operator with its state and positions."""
+        """Removes an operator with its state and positions."""
         self._change(operator_uid=operator, removed=True)
 
     def remove_state(self, operator: str, name: str) -> None:
-        """Leaves out a state, keyed or not."""
+        """Removes a keyed state or an operator state."""
         self._change(operator_uid=operator, removed_states=[name])
 
     def write(self, operator: str, state: StateDescriptor, key_type: Any = str) -> StateWriter:
@@ -323,7 +323,7 @@ class Draft(_Closing):
         return self._made
 
     def check_open(self) -> None:
-        """Refuses what comes after `commit`."""
+        """Raises an error if the draft has been committed."""
         if self._made:
             raise HoldfastError(f"the savepoint {self._made} is complete; `change` it to write another one")
 
@@ -335,7 +335,7 @@ class Draft(_Closing):
         self._put(message)
 
     def _put(self, message: pb.WriteSnapshotRequest | None) -> None:
-        """Waits until there is room, or the node has refused what it got."""
+        """Queues a message. It waits until there is room, or until the node has refused an earlier message."""
         while True:
             if self._call.done() and (error := self._call.exception()) is not None:
                 raise _refused(error) from None
@@ -365,7 +365,7 @@ class StateWriter:
         return self.put_entry(Entry(key, only, map_key))
 
     def put_entry(self, entry: Entry) -> None:
-        """`put` with the time of the entry and its partition."""
+        """Like `put`, but also sets the entry's time and partition."""
         self._draft.check_open()
         value = self._values.encode(self._values.hold(entry.value))
         if self._in_map is not None:

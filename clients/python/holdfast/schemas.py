@@ -13,13 +13,13 @@ from .defaults import has_class_defaults, set_defaults
 from .errors import JobProgramError
 
 NO_VALUE: Any = object()
-"""What a deserializer of the client returns for a record that is to be left out."""
+"""The value that a built-in deserializer returns for a record that must be skipped."""
 CLASSES = msgspec.inspect.DataclassType, msgspec.inspect.StructType, msgspec.inspect.NamedTupleType, msgspec.inspect.CustomType
-NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # how such a float begins in msgpack
+NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # the first bytes of such a float in msgpack
 
 
 class WithGaps(list[Any]):
-    """The values of a batch, among which NO_VALUE may be. A plain list is not searched for it."""
+    """The values of a batch, some of which may be NO_VALUE. A plain list is not searched for NO_VALUE."""
 
 
 class SimpleStringSchema:
@@ -122,7 +122,7 @@ class JsonSerializationSchema:
 
 
 def may_have_nan(pack: Callable[[Any], bytes], value: Any) -> bool:
-    """Looks for the bits of NaN and the infinities in msgpack, which takes a fraction of what `json.dumps` takes."""
+    """Looks for the bits of NaN and the infinities in msgpack, which is several times faster than `json.dumps`."""
     try:
         return NOT_FINITE.search(pack(value)) is not None
     except OverflowError:  # an integer of more than 64 bits
@@ -149,7 +149,7 @@ def is_model(kind: Any) -> bool:
 
 
 def make_model(kind: Any, found: Any) -> Any:
-    """Makes a pydantic model, for which msgspec has no reader."""
+    """Builds a pydantic model, which msgspec cannot decode."""
     if not is_model(kind):
         raise TypeError(f"a {kind.__name__} cannot be read from JSON")
     return kind.model_validate_json(json.dumps(found))
@@ -158,5 +158,5 @@ def make_model(kind: Any, found: Any) -> Any:
 def _fields(value: Any) -> Any:
     """Returns the fields of a pydantic model, for which msgspec has no writer."""
     if not is_model(type(value)):
-        raise TypeError(f"JSON has no form for a {type(value).__name__}; convert it to a dataclass or a dict")
+        raise TypeError(f"JSON cannot represent a {type(value).__name__}; convert it to a dataclass or a dict")
     return value.model_dump(mode="json", by_alias=True)

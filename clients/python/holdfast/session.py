@@ -1,4 +1,4 @@
-"""The streams of a slot, one after the other (docs/protocol.md, 3 and 7). Nothing here runs user code or waits for it."""
+"""Opens the streams of a slot, one after another (docs/protocol.md, 3 and 7). Nothing here runs user code or waits for it."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from .errors import Details
 from .nodes import Nodes
 
 RUN = "/holdfast.v1.OperatorService/Run"
-SESSION_TIMEOUT = 15.0  # s, until Welcome names another one
+SESSION_TIMEOUT = 15.0  # seconds, until Welcome names the real timeout
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0
-MOVE_TIMEOUT = 5.0  # s, to connect to a node that is only better
-INTRODUCE_EVERY = 2.0  # s, between tries to reach the agent beside the program
-LOG_EVERY = 10.0  # s, or a long outage would fill the log
+MOVE_TIMEOUT = 5.0  # seconds to connect to a node for an optional move
+INTRODUCE_EVERY = 2.0  # seconds between tries to reach the local agent
+LOG_EVERY = 10.0  # seconds, so that a long outage does not fill the log
 FORBIDDEN = ("UNAUTHENTICATED", "PERMISSION_DENIED")  # another start would end the same way
-# Of this job id:
+# Reasons that are fatal for this job id:
 FATAL = ("VERSION_NOT_SUPPORTED", "JOB_NOT_FOUND", "PROTOCOL_VIOLATION", "VALUE_TOO_LARGE", "SUPERSEDED", *FORBIDDEN)
 class Held(NamedTuple):
-    """The attempt that the slot has; 0: none. One that is bound ends with its stream (12.4, 14.3)."""
+    """The attempt that the slot holds, or 0 for none. A bound attempt ends with its stream (12.4, 14.3)."""
 
     attempt: int = 0
     token: int = 0
@@ -37,18 +37,18 @@ class Held(NamedTuple):
 
 
 class Stream:
-    """One stream of Run. What is sent goes out in its order; on a stream that is gone it goes nowhere."""
+    """One stream of Run. Messages are sent in order. If the stream has ended, they are dropped."""
 
     def __init__(self, address: str, channel: grpc.Channel, hello: pb.Hello, beat: Callable[[Stream], int]) -> None:
         self.address, self.channel, self.ended, self._send_beat = address, channel, threading.Event(), beat
         self.heard, self.timeout, self.interval = time.monotonic(), SESSION_TIMEOUT, 0.0
         self.takes_reports = False
-        self.leaves_for = ""  # the node to go to, once there is a connection to it
+        self.leaves_for = ""  # the node to move to, once it is connected
         self._outgoing: SimpleQueue[bytes | None] = SimpleQueue()
         self.send(pb.OperatorMessage(hello=hello))
         run = self.channel.stream_stream(RUN, response_deserializer=pb.HostMessage.FromString)
         heartbeat = threading.Thread(target=self._beat, name="holdfast-heartbeat", daemon=True)
-        self._threads = [heartbeat]  # those that use the call, also gRPC's own
+        self._threads = [heartbeat]  # the threads that use the call, including gRPC's own
         self.call = run(self._requests())
         self.call.add_done_callback(lambda _: self._threads.append(threading.current_thread()))
         heartbeat.start()
@@ -76,7 +76,7 @@ class Stream:
         self.channel.close()
 
     def leave(self) -> None:
-        """Half-closes, and ends once the host has taken what is in hand (3.6)."""
+        """Half-closes the stream, which ends once the host has received the pending messages (3.6)."""
         self.ended.set()
         self.half_close()
         threading.Thread(target=self._drain, name="holdfast-leave", daemon=True).start()
@@ -94,7 +94,7 @@ class Stream:
         self.channel.close()
 
     def _beat(self) -> None:
-        """Heartbeats, and the end of a stream without an echo (3.3)."""
+        """Sends heartbeats, and ends the stream if they get no echo (3.3)."""
         while True:
             silent = self.heard + self.timeout - time.monotonic()
             if silent <= 0:
@@ -107,7 +107,7 @@ class Stream:
 
 
 class Link:
-    """An attempt's way to its host: the stream and the token of its newest Assign or Resume."""
+    """An attempt's connection to its host: the stream and the token of its newest Assign or Resume."""
 
     def __init__(self, stream: Stream, token: int) -> None:
         self.stream, self.token = stream, token
@@ -119,7 +119,7 @@ class Link:
 
 
 class Leave(Exception):
-    """The stream is to be followed by another one, at an address if one is named."""
+    """The stream must be replaced by a new one, at the given address if there is one."""
 
     def __init__(self, why: str, address: str = "") -> None:
         super().__init__(why)
@@ -127,17 +127,17 @@ class Leave(Exception):
 
 
 class Session:
-    """Opens streams and reads them, in a thread of its own. What the processing thread has to know goes into the inbox,
-    as (stream, kind, message)."""
+    """Opens and reads streams in its own thread. It passes events to the processing thread through the inbox, as (stream, kind,
+    message)."""
 
     def __init__(self, hello: pb.Hello, nodes: Nodes, sources: dict[str, Any], notify: Any, log: Any) -> None:
         self.hello, self.nodes, self.sources, self.notify, self.log = hello, nodes, sources, notify, log
         self.held, self._lock = Held(), threading.Lock()
-        self.progress: Callable[[], pb.SourceProgress | None] = lambda: None  # of the attempt of the slot
+        self.progress: Callable[[], pb.SourceProgress | None] = lambda: None  # returns the progress of the slot's attempt
         self.report: Callable[[pb.Heartbeat], None] = lambda _: None  # adds metrics, times, samples and log lines
         self.peek: Callable[[Stream, pb.Peek], None] = lambda *_: None
-        self.in_hand: pb.RecordPlace | None = None  # the record that the attempt takes next, if the host wants to know
-        self._beats, self._beating = 0, threading.Lock()  # or an older record could be the last one that is told
+        self.in_hand: pb.RecordPlace | None = None  # the attempt's next record, if the host asks for it
+        self._beats, self._beating = 0, threading.Lock()  # or the last heartbeat could name an older record
         self.stream: Stream | None = None
         self.closing = threading.Event()
         self._next, self._step = nodes.turn(hello.process_id)
@@ -145,11 +145,11 @@ class Session:
         self._logged = -LOG_EVERY
         self._said: dict[str, float] = {}
         self._assigning: tuple[pb.Assign, list[pb.RestoredOperatorState]] | None = None
-        self._assigned: tuple[Stream, Any] | None = None  # what the slot is told with the next message
+        self._assigned: tuple[Stream, Any] | None = None  # passed to the slot with the next message
         self.thread = threading.Thread(target=self._guarded, name="holdfast-session", daemon=True)
 
     def release(self, attempt: int) -> None:
-        """Forgets the attempt, unless another one has come meanwhile."""
+        """Forgets the attempt, unless another attempt has replaced it."""
         with self._lock:
             if self.held.attempt == attempt:
                 self.held = Held()
@@ -165,7 +165,7 @@ class Session:
             return self._beats
 
     def close(self) -> None:
-        """Tells the node that nothing more comes (8.3), and gives it a moment to take what is in hand."""
+        """Tells the node that no more messages follow (8.3), and gives it a moment to receive the pending ones."""
         self.closing.set()
         if self.stream is not None:
             self.stream.half_close()
@@ -212,7 +212,7 @@ class Session:
             self.log.warning("no stream to %s, trying again: %s", address, why)
 
     def _say(self, what: str) -> None:
-        """Logs what happens, and not again each time that it happens in a row."""
+        """Logs an event, unless it repeats the previous one."""
         now = time.monotonic()
         if now - self._said.get(what, -LOG_EVERY) >= LOG_EVERY:
             self.log.info("%s", what)
@@ -226,7 +226,7 @@ class Session:
         self.closing.wait(max(wait, at_least, MIN_BACKOFF if rounds > 0 else 0.0))
 
     def _connect(self, address: str) -> None:
-        """Runs one stream to its end; returns where there is nothing more to do."""
+        """Runs one stream until it ends. It returns normally if no further stream is needed."""
         hello = pb.Hello()
         hello.CopyFrom(self.hello)
         hello.accepts_moves = hello.accepts_divided = hello.accepts_time = True
@@ -255,14 +255,14 @@ class Session:
             raise Leave("the stream ended")
 
     def _give_up(self, stream: Stream) -> None:
-        """An attempt that is bound to its stream ends with it."""
+        """Ends an attempt that was bound to the stream that has just ended."""
         held = self.held
         if held.bound:
             self.release(held.attempt)
             self.notify(stream, "lost", None)
 
     def _handle(self, stream: Stream, message: pb.HostMessage) -> bool:
-        """True after the last message."""
+        """Handles one message from the host. Returns True after the last message."""
         kind = message.WhichOneof("message")
         body: Any = getattr(message, kind) if kind else None
         if kind == "watermark":
@@ -304,7 +304,7 @@ class Session:
         return kind == "job_ended"
 
     def _move(self, stream: Stream, address: str) -> None:
-        """Leaves for another node as soon as there is a connection to it, and stays if there is none (3.6)."""
+        """Moves to another node as soon as it can connect to that node, and otherwise stays (3.6)."""
         address = self.nodes.meant(address, stream.address)
         channel = self.nodes.connect(address)
         try:
@@ -327,7 +327,7 @@ class Session:
             threading.Thread(target=self._introduce, args=(stream,), name="holdfast-introduction", daemon=True).start()
 
     def _introduce(self, stream: Stream) -> None:
-        """Tells the agent beside the program of this slot, as soon as it answers: the stream is then moved there (3.9)."""
+        """Announces this slot to the local agent as soon as the agent answers, so that the stream is moved there (3.9)."""
         own = self.hello
         hello = pb.Hello(protocol_version=own.protocol_version, job_id=own.job_id, instance_id=own.instance_id)
         while not stream.ended.wait(INTRODUCE_EVERY):
@@ -337,7 +337,7 @@ class Session:
                     return
 
     def _assign(self, stream: Stream, kind: str, body: Any) -> None:
-        """An assignment is held once all of its operator state is there (4.6)."""
+        """Handles an assignment. The slot holds it only once all of its operator state has arrived (4.6)."""
         if kind == "assign":
             self._assigning = body, []
         elif self._assigning and self._assigning[0].fencing_token == body.fencing_token:
@@ -349,18 +349,18 @@ class Session:
                 self.held = Held(assign.attempt, assign.fencing_token, bound)
             self._assigned = stream, (assign, restored)
             if assign.event_time and assign.restored_checkpoint_id and not assign.inputs:
-                self.beat(stream)  # if the host says how far time had come, that is its next message (15.5)
+                self.beat(stream)  # the host's next message is the restored watermark, if any (15.5)
             else:
                 self._hand_over()
 
     def _hand_over(self) -> None:
-        """Tells the slot of its assignment."""
+        """Passes the assignment to the slot."""
         if self._assigned is not None:
             (stream, body), self._assigned = self._assigned, None
             self.notify(stream, "assign", body)
 
     def _fenced(self, fenced: pb.Fenced) -> bool:
-        """Whether the current attempt has ended (7.3). Attempts rise, so a lower one is an older one."""
+        """Reports whether the current attempt has ended (7.3). Attempt numbers increase, so a lower number is outdated."""
         held = self.held.attempt
         if not held or 0 < fenced.attempt < held:
             return False
@@ -370,7 +370,7 @@ class Session:
         return True
 
     def _discover(self, stream: Stream, ask: pb.DiscoverSplits) -> None:
-        """Answers DiscoverSplits, which may take as long as the outside is down (4.1)."""
+        """Answers DiscoverSplits, which may block for as long as the external system is down (4.1)."""
         source = self.sources.get(ask.operator_uid)
         if source is None:
             self.log.error("a node asked for the partitions of the source %s, which this program does not have", ask.operator_uid)
@@ -394,16 +394,16 @@ ENDS = ("assign", "revoke", "fenced", "lost", "job_ended")  # events after which
 
 
 class Inbox:
-    """What the threads around the processing one tell it. `events` is looked at after each record."""
+    """The events that other threads send to the processing thread, which checks `events` after each record."""
 
     def __init__(self) -> None:
         self.events: deque[tuple[Stream | None, str, Any]] = deque()
-        self.inputs: deque[Any] = deque()  # of other subtasks, which the host bounds, with the watermarks between them
+        self.inputs: deque[Any] = deque()  # inputs and watermarks from other subtasks, limited by the host
         self.wake = threading.Event()
-        self._ended = math.inf  # when the first event came that ends an attempt, of those that are not taken yet
+        self._ended = math.inf  # when the first unhandled event that ends an attempt arrived
 
     def put(self, stream: Stream | None, kind: str, body: Any = None) -> None:
-        if kind in ("input", "watermark"):  # no event: records wait, and events come between them
+        if kind in ("input", "watermark"):  # not an event: records wait, and events overtake them
             self.inputs.append(body)
             self.wake.set()
             return
@@ -416,5 +416,5 @@ class Inbox:
         return any(kind in ENDS for _, kind, _ in self.events.copy())
 
     def ignored(self) -> float:
-        """For how many seconds the end of an attempt has been waiting here: user code does not return."""
+        """Returns how many seconds the end of an attempt has been waiting here, because user code does not return."""
         return time.monotonic() - self._ended if self._has_end() else 0.0

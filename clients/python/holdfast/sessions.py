@@ -1,4 +1,4 @@
-"""The operator behind session windows."""
+"""The operator for session windows."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .windowstate import SESSION, Parts
 from .workingcopy import Entry
 
 Session = tuple[int, int]
-"""Its start and its end."""
+"""A session's start and end."""
 Merged = tuple[Session, list[Session]]
 
 
@@ -24,13 +24,13 @@ def _overlap(one: Session, other: Session) -> bool:
 
 
 def _merge(sessions: Iterable[Session], start: int, end: int) -> Merged:
-    """Returns what a new session becomes together with those that it overlaps or touches, and those."""
+    """Merges a new session with the sessions that it overlaps or touches. Returns the merged session, and those sessions."""
     joined = sorted([session for session in sessions if session[0] <= end and start <= session[1]])
     return (min(start, joined[0][0]), max(end, joined[-1][1])) if joined else (start, end), joined
 
 
 def _merge_parts(held: Parts, start: int, end: int) -> Merged:
-    """Does the same with the sessions that are stored."""
+    """Like `_merge`, for the stored sessions."""
     joined = []
     for part, (until, _) in held.items():
         if part <= end and start <= until:
@@ -42,11 +42,12 @@ def _merge_parts(held: Parts, start: int, end: int) -> Merged:
 
 
 class Sessions(WindowOperator):
-    """Windows that end when nothing comes for a while. A session that grows keeps its timer, which then sets another one.
+    """Windows that end when a key has had no value for a gap. A session that grows keeps its timer, which sets another when it
+    fires.
 
-    The parts are the sessions that the final values make. Provisional inputs may join several parts, so the sessions that give
-    results are worked out from both. A session that changes after it has given a result leaves a note of its former shape, until
-    a result replaces that."""
+    The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
+    emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
+    state until a new result replaces the old one."""
 
     _windows: SessionWindows
     _fields = SESSION
@@ -101,7 +102,7 @@ class Sessions(WindowOperator):
 
     def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
         """Returns, for each key, its rows and the one session that they all fall into: its former start, its start, its end and
-        its accumulator. Where they may make or merge several sessions, there is None in its place."""
+        its accumulator. The session is None if the rows may create or merge several sessions."""
         gap, reached, groups = self._windows.gap, self._time.reached, rows_by(entries)
         if not self._has_room(groups, min((span[1] - span[0]) // gap + 1, max(map(len, groups.values())))):
             return None
@@ -140,7 +141,7 @@ class Sessions(WindowOperator):
             table.put(entry, held)
 
     def _sessions(self, held: Parts, times: Iterable[int] | None = None) -> list[Session]:
-        """Returns the sessions that the parts make with the provisional inputs, or with values at other times, in order."""
+        """Returns, in order, the sessions that the parts form with the provisional inputs, or with values at other times."""
         sessions = [(start, end) for start, (end, _) in held.items()]
         if times is None and self._inputs.exist:
             times = self._inputs.times()
@@ -159,7 +160,7 @@ class Sessions(WindowOperator):
         start, last, next_ = part[0], whole[1] - 1, self._next_of(whole[1], reached)
         if self._given_up(last, reached):
             return self._too_late(value, time)
-        all_open = joined and joined[0][1] - 1 > reached  # then they have a timer that serves
+        all_open = joined and joined[0][1] - 1 > reached  # then they already have a usable timer
         if self._plan.early or joined and not all_open:
             self._supersede(held, joined, reached)
         if parts:
@@ -187,7 +188,7 @@ class Sessions(WindowOperator):
         return whole
 
     def _replace_parts(self, held: Parts, joined: list[Session], whole: Session, accumulator: Any, reached: int) -> None:
-        """Puts one part in the place of those that a value has joined."""
+        """Replaces the parts that a value has joined with a single part."""
         start, end = whole
         for part, _ in joined:
             del held[part]
@@ -210,8 +211,7 @@ class Sessions(WindowOperator):
         return any(session[0] <= start < session[1] for start in held.changed)
 
     def _note(self, held: Parts, was: Session) -> None:
-        """Remembers that the result of a session is to be replaced. That has to happen before operators downstream take it for
-        final."""
+        """Records that the result of a session must be replaced, before downstream operators treat that result as final."""
         if was not in held.notes:
             held.notes += (was,)
         if self._results.stamps:
@@ -219,7 +219,7 @@ class Sessions(WindowOperator):
             self._wake(closing, closing)
 
     def _next_of(self, end: int, reached: int) -> int:
-        """Returns the last ms of a session, or if that is over the ms at which it is closed."""
+        """Returns the last ms of a session or, if that has passed, the ms at which the session is closed."""
         return end - 1 if end - 1 > reached else end - 1 + self._lateness
 
     def _admits(self, time: int) -> bool:
@@ -233,7 +233,7 @@ class Sessions(WindowOperator):
         before = self._sessions(held, [other for other in times if other != time] + [time] * had)
         whole, joined = _merge(before, time, time + self._windows.gap)
         self._supersede(held, joined, reached)
-        for session in self._sessions(held, times):  # a withdrawal may leave several, or none
+        for session in self._sessions(held, times):  # a withdrawal may leave several sessions, or none
             if _overlap(session, whole):
                 self._renew(held, session, reached)
         if any(_overlap(note, whole) for note in held.notes):
@@ -241,7 +241,7 @@ class Sessions(WindowOperator):
         self._state.put(held)
 
     def _renew(self, held: Parts, session: Session, reached: int) -> None:
-        """Sees to the next result of a session whose provisional inputs have changed. The note of its own shape marks it as
+        """Schedules the next result of a session whose provisional inputs have changed. A note with its own bounds marks it as
         stale."""
         if session[1] - 1 <= reached:
             self._note(held, session)
@@ -274,7 +274,7 @@ class Sessions(WindowOperator):
             self._withdraw(*note)
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
-        """Takes a short path for a key with one session that has grown, or that ends now and need not be kept."""
+        """Uses a fast path for a key with one session that has grown, or that ends now and need not be kept."""
         entry = self._table.current
         held, plain = entry.value, domain is EVENT_TIME and len(self._operator.tables) == 1 and not self._plan.early
         if plain and held is not None and len(held) == 1 and not (held.changed or held.notes):
@@ -296,8 +296,8 @@ class Sessions(WindowOperator):
         self._tidy(held, at)
 
     def _passed(self, held: Parts) -> None:
-        """An open session that replaces a result which data time makes final gives its result so far, so that no table is left
-        without a row for it."""
+        """Handles data time. If an open session replaces a result that is becoming final, it emits its result so far, so that no
+        table is left without a row for it."""
         reached, early = self._time.reached, bool(self._plan.early)
         expired = [note for note in held.notes if note[1] - 1 + self._lateness <= self._time.data_time]
         for session in self._sessions(held) if expired and self._results.stamps else ():

@@ -36,7 +36,7 @@ class RestartStrategies:
 
     @staticmethod
     def no_restart() -> job.RestartStrategy:
-        """The first failure fails the job."""
+        """Returns the strategy that fails the job at its first failure."""
         return job.RestartStrategy(none={})
 
     @staticmethod
@@ -62,8 +62,8 @@ class RestartStrategies:
 
 
 class Settings:
-    """The settings of a StreamExecutionEnvironment. What the program does not set comes from the configuration, and what the
-    configuration does not set is left to the cluster."""
+    """The settings of a StreamExecutionEnvironment. The program's settings override the configuration, and the cluster's defaults
+    fill the gaps."""
 
     def __init__(self) -> None:
         self._config, self._notes = config.load()
@@ -111,7 +111,7 @@ class Settings:
         return value and getattr(job, prefix + value.upper())
 
     def enable_checkpointing(self, interval: int, mode: CheckpointingMode | None = None) -> Any:
-        """Makes a checkpoint every `interval` ms."""
+        """Takes a checkpoint every `interval` ms."""
         self._checkpoint.interval_ms = _positive("the checkpoint interval", interval)
         if mode is not None:
             self._checkpoint.mode = mode.value
@@ -119,25 +119,25 @@ class Settings:
 
     @property
     def checkpoint_config(self) -> job.CheckpointConfig:
-        """What the specification of the job will have of checkpoints."""
+        """Returns the checkpoint settings for the job's specification."""
         return self._checkpoint
 
     def get_checkpoint_config(self) -> Any:
-        """This object: the methods of PyFlink's CheckpointConfig are here."""
+        """Returns this object, which has the methods of PyFlink's CheckpointConfig."""
         return self
 
     def get_config(self) -> Any:
-        """This object: the methods of PyFlink's ExecutionConfig are here."""
+        """Returns this object, which has the methods of PyFlink's ExecutionConfig."""
         return self
 
     def enable_object_reuse(self) -> Any:
         """Passes values from function to function without copying them. This is faster for dicts, lists and objects, and safe
-        only if no function changes a value that it has received or put out. It overrides pipeline.object-reuse."""
+        only if no function changes a value that it has received or emitted. It overrides pipeline.object-reuse."""
         self.reuses_objects = True
         return self
 
     def disable_object_reuse(self) -> Any:
-        """Gives each function values of its own, which is the default."""
+        """Gives each function its own copy of each value, which is the default."""
         self.reuses_objects = False
         return self
 
@@ -145,7 +145,7 @@ class Settings:
         return self.reuses_objects
 
     def set_checkpoint_timeout(self, timeout: int) -> None:
-        """Aborts checkpoints that take longer, in ms; 10 minutes by default."""
+        """Sets the time in ms after which a checkpoint is aborted. The default is 10 minutes."""
         self._checkpoint.timeout_ms = _positive("the checkpoint timeout", timeout)
 
     def set_min_pause_between_checkpoints(self, pause: int) -> None:
@@ -188,7 +188,7 @@ class Settings:
         self._restart = strategy
 
     def on_record_error(self, errors: RecordErrors) -> None:
-        """Says what becomes of a record with which a deserializer, a key selector, a function or a serializer fails: `fail()`,
+        """Sets what happens to a record on which a deserializer, a key selector, a function or a serializer fails: `fail()`,
         `retry()`, `skip()` or `dead_letter(sink)`. It overrides execution.record-errors.action, and the `on_record_error` of a
         stream or sink overrides it for that operator."""
         self._errors = checked(errors)
@@ -239,7 +239,7 @@ class Settings:
             spec.restart_strategy.CopyFrom(strategy)
 
     def _configured_strategy(self) -> job.RestartStrategy | None:
-        """The named strategy, or else the one that applies by itself if options of it are set."""
+        """Returns the configured strategy, or else the default strategy if any of its options are set."""
         family = "restart-strategy."
         options = {key[len(family):]: value for key, value in self._config.items() if key.startswith(family)}
         kind, checkpoints = options.get("type"), self._checkpoint.interval_ms > 0
@@ -256,7 +256,7 @@ class Settings:
             }
             return RestartStrategies.exponential_delay_restart(*_with_defaults(options, "exponential-delay.", defaults))
         if kind == "fixed-delay" or not kind and not checkpoints and fixed:
-            attempts = 1 if kind else (1 << 32) - 1  # without a strategy there is no bound, unlike in Flink
+            attempts = 1 if kind else (1 << 32) - 1  # without a strategy, restarts are unlimited, unlike in Flink
             defaults = {"attempts": attempts, "delay": 1000}
             strategy = RestartStrategies.fixed_delay_restart(*_with_defaults(options, "fixed-delay.", defaults))
             return strategy if strategy.fixed_delay.attempts else RestartStrategies.no_restart()

@@ -1,4 +1,4 @@
-"""Where the results of an attempt go: lines, a producer in this process, or the host that publishes them."""
+"""The outputs of an attempt: printed lines, a producer in this process, or the host that publishes them."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from .errors import USER_CODE, JobProgramError, TooLargeError, blame
 from .session import Inbox, Link
 from .window import Window
 
-BATCH_BYTES = 256 << 10  # of output for the host, that leaves at once
-SOON = 0.1  # s that records for other subtasks wait for more, at most
+BATCH_BYTES = 256 << 10  # of output for the host, at which a batch is sent at once
+SOON = 0.1  # the maximum seconds that records for other subtasks wait
 MOST_AHEAD = 50 * 60_000  # ms that a timestamp may be ahead of the clock: by default Kafka 4 refuses more than an hour
-RECORD_BYTES = 48  # what a record takes in a message beside its bytes, at most
+RECORD_BYTES = 48  # the maximum overhead of a record in a message
 
 
 @dataclasses.dataclass(slots=True)
 class ProducerRecord:
     """One output record. By default it goes to the sink's topic, to the partition of its key, with the time of writing.
-    `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is written as the present.
-    A `key` or `value` of None is null."""
+    `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is replaced by the current
+    time. A `key` or `value` of None is null."""
 
     value: bytes | str | None
     key: bytes | str | None = None
@@ -39,7 +39,7 @@ class ProducerRecord:
 
 
 def record_of(result: Any) -> ProducerRecord:
-    """What a serializer returned: the value, a pair of key and value, or the record."""
+    """Converts a serializer's result into a record. The result is a value, a pair of key and value, or a record."""
     if isinstance(result, tuple):
         key, value = result
         return ProducerRecord(value, key)
@@ -63,13 +63,15 @@ def timed(serializer: Callable[[Any], Any], time_: Callable[[], int | None]) -> 
 
 
 def writable(timestamp: int) -> int:
-    """Returns the present for a time that a default broker refuses, such as the end of a day's window with early results."""
+    """Replaces a time that a default broker would reject with the current time. An example is the end of a daily window with
+    early results.
+    """
     now = time.time_ns() // 1_000_000
     return timestamp if 0 <= timestamp <= now + MOST_AHEAD else now
 
 
 def complete(record: ProducerRecord) -> None:
-    """Takes the parts of a record for what they mean, and refuses others while it is known which input they came from."""
+    """Normalizes the fields of a record, and rejects invalid ones while the input that caused them is still known."""
     record.partition = operator.index(record.partition)
     if record.timestamp is not None:
         if not isinstance(record.timestamp, (int, float)):
@@ -89,7 +91,7 @@ def _header(name: Any) -> str:
 
 
 def octets(value: bytes | str | None) -> bytes | None:
-    """The bytes of a key or a value."""
+    """Converts a key or a value to bytes."""
     if value is None or type(value) is bytes:
         return value
     if isinstance(value, str):
@@ -100,12 +102,12 @@ def octets(value: bytes | str | None) -> bytes | None:
 
 
 class Output:
-    """What is emitted between two flushes. Here it is out when `write` returns."""
+    """Buffers the output between two flushes. In this base class, the output is safe as soon as `write` returns."""
 
     waits = False
-    """Whether a checkpoint is ready only when what was emitted before its cut is safe."""
+    """Whether a checkpoint waits until the output before its cut is safe."""
     rows: list[Any]
-    """What was emitted since `take`, or one column of it."""
+    """The output since the last `take`, or one column of it."""
 
     def open(self, published: Published, inbox: Inbox) -> None:
         pass
@@ -114,17 +116,17 @@ class Output:
         """Emits a value."""
 
     def cut(self, length: int) -> None:
-        """Forgets the newest rows, so that as many are left."""
+        """Discards the newest rows, so that the given number remain."""
         del self.rows[length:]
 
     def take(self) -> Any:
-        """What was emitted since the last call, empty or None for nothing."""
+        """Returns the output since the last call, which is empty or None if there is none."""
 
     def write(self, held: Any) -> None:
         """Lets it out."""
 
     def mark(self) -> int:
-        """The end of what was written so far, for `safe`."""
+        """Returns a mark for the output written so far, to pass to `safe`."""
         return 0
 
     def safe(self, mark: int) -> bool:
@@ -134,14 +136,14 @@ class Output:
         return False
 
     def check(self) -> None:
-        """Raises what went wrong since."""
+        """Raises any error that has occurred in the background."""
 
     def close(self) -> None:
         pass
 
 
 class Lines(Output):
-    """One line a value. The slots of a process share the file, and write whole lines."""
+    """Writes each value as one line. The slots of a process share the file, and write whole lines."""
 
     _lock = threading.Lock()
 
@@ -170,22 +172,22 @@ class Lines(Output):
                 text = "\n".join(held)
                 try:
                     file.write(text)
-                except UnicodeEncodeError:  # a terminal without some of the letters, or half a character from JSON
+                except UnicodeEncodeError:  # a character that the terminal lacks, or a lone surrogate from JSON
                     encoding = getattr(file, "encoding", None) or "utf-8"
                     file.write(text.encode(encoding, "backslashreplace").decode(encoding))
                 file.flush()
 
 
 class BatchPace:
-    """How much goes into a batch for other subtasks (docs/protocol.md, 14.3): few records until it is known that these are
-    quick, so that not many wait before a function that takes its time for each."""
+    """Limits the size of a batch for other subtasks (docs/protocol.md, 14.3). Batches stay small until the receivers have proved
+    quick, so that few records queue up before a slow function."""
 
     LEAST, SOON, LATE = 512, 0.1, 0.5  # bytes, and seconds until the answer
 
     def __init__(self) -> None:
         self.room = self.LEAST
-        self._since = self._full = 0  # output_seq: the first with this room, and the newest that was full
-        self._way = self.LATE  # s, of the quickest answer: what the way to the node takes does not count
+        self._since = self._full = 0  # the first output_seq with this size, and the newest full one
+        self._way = self.LATE  # seconds of the quickest answer, taken as the round trip time
         self._sent_at: deque[tuple[int, float]] = deque(maxlen=64)
 
     def sent(self, seq: int, full: bool) -> None:
@@ -212,7 +214,7 @@ class BatchPace:
 
 
 class Published:
-    """What the sinks of an attempt emit for the host to publish (docs/protocol.md, 12)."""
+    """The output of an attempt's sinks that the host publishes (docs/protocol.md, 12)."""
 
     def __init__(self, assign: pb.Assign, window: Window, link: Link, inbox: Inbox) -> None:
         self.ids = {sink.operator_uid: sink.id for sink in assign.sinks}
@@ -229,7 +231,9 @@ class Published:
 
     @property
     def room(self) -> int:
-        """The bytes of a batch for other subtasks. What one record emits beyond the window goes in few batches."""
+        """Returns the size limit of a batch for other subtasks. If one record's output exceeds the window, it is sent in a few
+        large batches.
+        """
         return BATCH_BYTES if self.sent - self.kept >= self.limits.outputs_in_flight else self.pace.room
 
     def answered(self, through: int) -> None:
@@ -238,13 +242,15 @@ class Published:
         self.pace.answered(through)
 
     def emit(self, output: pb.SinkOutput, full: bool = False) -> None:
-        """Sends records; `full`: there was no room for more. Where the stream is gone, the attempt ends with it (12.4)."""
+        """Sends records. `full` says that the batch had no room for more. If the stream has ended, the attempt ends with it
+        (12.4).
+        """
         self.sent += 1
         self.pace.sent(self.sent, full)
         output.output_seq = self.sent
         self._link.send(pb.OperatorMessage(sink_output=output))
         if self.full():
-            self._inbox.put(None, "full")  # the loop over records looks up
+            self._inbox.put(None, "full")  # interrupts the loop over records
 
     def send(self) -> None:
         for output in self.outputs:
@@ -252,12 +258,14 @@ class Published:
         self._sent_at = time.monotonic()
 
     def send_soon(self) -> None:
-        """Sends what other subtasks would wait for while there is more input (14.3)."""
+        """Sends the output for other subtasks, which would otherwise wait for as long as there is more input (14.3)."""
         if self.moves and time.monotonic() - self._sent_at >= SOON:
             self.send()
 
     def full(self) -> bool:
-        """There has to be room for a batch of each sink, so that all can be sent at a barrier (12.3)."""
+        """Reports whether the window is full. It must have room for one batch of each sink, so that all can be sent at a barrier
+        (12.3).
+        """
         if not self.outputs:
             return False
         in_flight = self.sent - self.kept
@@ -267,7 +275,7 @@ class Published:
 
 
 class HostOutput(Output):
-    """Records of a sink of the guarantee exactly-once, as columns on their way to the host."""
+    """Buffers the records of an exactly-once sink as columns for the host."""
 
     def __init__(self, uid: str, topics: list[str], serialize: Callable[[Any], Any]) -> None:
         self._uid, self._topics, self._serialize = uid, topics, serialize
@@ -276,8 +284,8 @@ class HostOutput(Output):
     def _clear(self) -> None:
         self.rows: list[bytes | None] = []  # keys
         self._values: list[bytes | None] = []
-        self._special: dict[int, ProducerRecord] = {}  # records that say more than key and value, by their index
-        self._ends: list[int] = []  # of batches that are complete
+        self._special: dict[int, ProducerRecord] = {}  # records with more than a key and a value, by their index
+        self._ends: list[int] = []  # the ends of the complete batches
         self._bytes = 0  # of the newest
 
     def __len__(self) -> int:
@@ -285,7 +293,7 @@ class HostOutput(Output):
 
     def open(self, published: Published, inbox: Inbox) -> None:
         self._published, self._inbox, self._id = published, inbox, published.ids[self._uid]
-        self._most = published.limits.message_bytes - RECORD_BYTES  # what is around the records takes less than one
+        self._most = published.limits.message_bytes - RECORD_BYTES  # the message's own overhead is less than one record's
         self._room = min(BATCH_BYTES, self._most)
         published.outputs.append(self)
 
@@ -306,7 +314,7 @@ class HostOutput(Output):
                 raise TooLargeError(f"sink {self._uid!r}: a record takes {size} bytes, which is more than a message may have")
             self._ends.append(len(self.rows))
             self._bytes = 0
-            self._inbox.put(None, "batch")  # it leaves after the record in hand, which may fail still
+            self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail
         if more:
             self._special[len(self.rows)] = ProducerRecord(  # the serializer may fill the same object again
                 None, None, result.topic, result.partition, result.headers or (), result.timestamp
@@ -319,19 +327,19 @@ class HostOutput(Output):
         if length < len(self.rows):
             if self._ends and self._ends[-1] > length:
                 self._ends = [end for end in self._ends if end <= length]
-                self._bytes = self._room  # or less: the next record begins a batch
+                self._bytes = self._room  # possibly less, but the next record starts a new batch
             del self.rows[length:], self._values[length:]
             self._special = {i: record for i, record in self._special.items() if i < length}
 
     def _check(self, record: ProducerRecord) -> int:
-        """What a record takes beside its key and value, at least 1."""
+        """Checks a record, and returns its size apart from its key and value, which is at least 1."""
         complete(record)
         if record.topic and record.topic not in self._topics:
             raise JobProgramError(f"sink {self._uid!r}: declare the topic {record.topic!r}, as KafkaSink(..., topics=[...])")
         return 1 + sum(24 + 4 * len(name) + len(cell or b"") for name, cell in record.headers)
 
     def send(self) -> None:
-        """Sends what was emitted since the last call."""
+        """Sends the records that were emitted since the last call."""
         if self.rows:
             batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends, len(self.rows)]) if start < end]
             self._clear()

@@ -1,4 +1,4 @@
-"""A slot: it stands by, and runs what it is assigned (docs/protocol.md, 2)."""
+"""A slot stands by, and runs each attempt that it is assigned (docs/protocol.md, 2)."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ LIMITS = cluster.Limits(
 )
 
 STUCK_AFTER = 10.0  # s that user code may take after its attempt has ended
-PEEK_EVERY = 0.1  # s until samples leave while somebody waits for them
+PEEK_EVERY = 0.1  # seconds between sending samples while a user peeks
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """What the slots of a process share."""
+    """The configuration that the slots of a process share."""
 
     hello: pb.Hello
     nodes: Nodes
@@ -41,7 +41,7 @@ class Config:
 
 
 class Slot:
-    """One slot. `run` is called once, in a thread of its own: user code runs there."""
+    """One slot. `run` is called once, in a separate thread, which also runs the user code."""
 
     def __init__(self, config: Config) -> None:
         hello = pb.Hello()
@@ -56,7 +56,7 @@ class Slot:
         self._finished, self._failed = 0, (0, pb.Failed())
         self._readers: list[threading.Thread] = []
         self.busy = self.divides = False  # it has an attempt; lists and maps may be large
-        self.looks_at_sizes = False  # an attempt found a value that is too large, and not its record
+        self.looks_at_sizes = False  # an attempt found an oversized value, but not the record that caused it
         self._attempt: Attempt | None = None
         self.session.progress, self.session.report, self.session.peek = self._progress, self._report, self._peek
         self._readiness, self._log_lines = config.readiness, config.log_lines
@@ -67,11 +67,11 @@ class Slot:
         self.inbox.put(None, "stop")
 
     def stuck(self) -> bool:
-        """Whether user code does not return although its attempt has ended. Another slot is to take the place of this one."""
+        """Reports whether user code has not returned although its attempt has ended. A new slot must then replace this one."""
         return self.inbox.ignored() > STUCK_AFTER
 
     def leave(self) -> None:
-        """Gives up a slot that is stuck. Its thread stays, and ends when user code does."""
+        """Abandons a stuck slot. Its thread keeps running until the user code returns."""
         self.left = self.stopping = True
         self.session.close()
 
@@ -111,7 +111,7 @@ class Slot:
         return None if attempt is None else attempt.task.function_times
 
     def _report(self, beat: pb.Heartbeat) -> None:
-        """Adds to a heartbeat what section 18 describes."""
+        """Adds the reports of section 18 of the protocol to a heartbeat."""
         beat.log_lines.extend(self._log_lines.take())
         attempt = self._attempt
         if attempt is not None and attempt.id == beat.source.attempt:
@@ -138,7 +138,7 @@ class Slot:
             self.session.beat(stream)
 
     def handle(self, stream: Stream | None, kind: str, body: Any) -> None:
-        """Takes what is no matter of an attempt."""
+        """Handles a message that does not concern an attempt."""
         if kind == "fatal":
             self.fatal = body
         elif kind == "job_ended":
@@ -156,28 +156,32 @@ class Slot:
         return self.session.beat(stream)
 
     def finished(self, attempt: int) -> None:
-        """An attempt has said Finished, and that was acknowledged."""
+        """Called when the host has acknowledged an attempt's Finished."""
         self._finished = attempt
         self.session.release(attempt)
 
     def failed(self, attempt: int, message: pb.Failed) -> None:
-        """An attempt has said Failed."""
+        """Called when an attempt has sent Failed."""
         self._failed = attempt, message
         self._readiness.failed()
         self.session.release(attempt)
 
     def _refuse(self, stream: Stream, resume: pb.Resume) -> None:
-        """Answers a resume that crossed the end of its attempt, or the host would wait for what nobody runs."""
+        """Answers a resume that arrived after its attempt had ended. Otherwise the host would wait for an attempt that nobody
+        runs.
+        """
         self.session.release(resume.attempt)
         attempt, answer = self._failed
         if attempt != resume.attempt:
-            answer = failed(pb.FAILURE_CLASS_INTERNAL, errors.ERROR_REASON_INTERNAL, "the attempt had ended when its resume came")
+            answer = failed(
+                pb.FAILURE_CLASS_INTERNAL, errors.ERROR_REASON_INTERNAL, "the attempt had already ended when the host resumed it"
+            )
         answer.fencing_token = resume.fencing_token
         stream.send(pb.OperatorMessage(failed=answer))
 
 
 def with_defaults(told: cluster.Limits) -> cluster.Limits:
-    """The limits of a host, and the defaults where it says nothing."""
+    """Returns the limits of a host, with defaults for those that it omits."""
     limits = cluster.Limits()
     limits.CopyFrom(LIMITS)
     limits.MergeFrom(told)  # 0 is not merged

@@ -114,7 +114,7 @@ class Timestamps:
 
 
 def _as_batch(records: simple.Records) -> pb.OutputBatch:
-    """Returns the records of a call as the chain will get them."""
+    """Returns the records of a call in the form in which the chain will get them."""
     splits: dict[tuple[bytes, int], int] = {}
     numbers, topics, at = [], records.topics.data, 0
     for length, partition in zip(records.topics.lengths, records.partitions):
@@ -128,10 +128,12 @@ def _as_batch(records: simple.Records) -> pb.OutputBatch:
 
 
 class Calls:
-    """Answers the calls of one stream. Each instance has a thread, so that a slow read delays neither heartbeats nor others."""
+    """Answers the calls of one stream. Each instance has a thread, so that a slow read delays neither heartbeats nor other
+    instances.
+    """
 
     def __init__(self, makers: dict[int, Callable[[], Instance]], send: Callable[[simple.RunRequest], None]) -> None:
-        """`makers` is by the index of the step."""
+        """`makers` is keyed by the index of the step."""
         self._makers, self._send = makers, send
         self._queues: dict[tuple[int, int], queue.SimpleQueue[simple.Call | None]] = {}
 

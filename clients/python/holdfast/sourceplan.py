@@ -74,7 +74,9 @@ def _reading(node: Node, dead_letters: bool) -> Crossing:
 
 
 def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
-    """Lets these operators follow what the program has said of their sources, and refuses what needs a source in this process."""
+    """Copies the program's settings for each source to the operator that takes its records. Rejects features that need a source
+    in this process.
+    """
     for node in nodes:
         if any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in node.inputs):
             for source in filter(is_on_nodes, source_nodes(node)):
@@ -90,7 +92,7 @@ def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
 
 
 class SourcePlan:
-    """The steps for the sources on the nodes, and what answers the calls of each step."""
+    """The steps for the sources on the nodes, and the objects that answer each step's calls."""
 
     def __init__(self, nodes: Iterable[Node] = ()) -> None:
         self.steps: list[simple.Step] = []

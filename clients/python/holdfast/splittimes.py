@@ -1,4 +1,6 @@
-"""What the timestamps of a source's records say of time, and what looks wrong about them (docs/protocol.md, 15)."""
+"""Derives event-time progress from the timestamps of a source's records, and warns about suspicious timestamps (docs/protocol.md,
+15).
+"""
 
 from __future__ import annotations
 
@@ -11,14 +13,14 @@ from .origins import UNTIMED, Place
 from .totals import moment
 
 DAY = 86_400_000  # ms
-SECONDS_FROM = 1_000_000_000  # a timestamp from here on may be a number of seconds: September 2001
+SECONDS_FROM = 1_000_000_000  # September 2001 in seconds; later values may be seconds
 
 
 class Newest(NamedTuple):
-    """How far the records of a split have come."""
+    """The event-time progress of one split."""
 
     time: int  # the highest timestamp that counts
-    data_time: int  # the same, where a timestamp ahead of the clock counts as the moment when it was read
+    data_time: int  # the same, with future timestamps capped at their time of reading
     offset: int  # of the record with the highest timestamp
 
 
@@ -26,14 +28,14 @@ class SplitTimes:
     """The newest times of the splits of one source."""
 
     def __init__(self, task: Any, uid: str, out_of_orderness: int | None, with_clock: bool = True) -> None:
-        """`out_of_orderness` is None where no window or join depends on the order of the records. In a test
-        timestamps are not compared `with_clock`."""
+        """`out_of_orderness` is None if no window or join depends on the order of the records. A test turns `with_clock` off, so
+        that timestamps are not compared with the clock."""
         self._with_clock = with_clock
         self._task, self._tally, self._bound = task, task.totals.of(uid), out_of_orderness
         self.newest: dict[tuple[str, int], Newest] = {}
 
     def note(self, start: int, stop: int) -> None:
-        """Takes records of the current batch that were processed."""
+        """Notes the timestamps of processed records of the current batch."""
         origins = self._task.origins
         now = self._task.copy.host_ms() if self._with_clock else -UNTIMED
         for number, records in origins.runs(start, stop):
@@ -46,7 +48,7 @@ class SplitTimes:
         return Place(*split, self._offset(record))
 
     def _take(self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], now: int) -> None:
-        """Takes records of one split, in their order, by their times and their indexes in the batch."""
+        """Notes records of one split, in order, given their timestamps and their indexes in the batch."""
         low, high, name = min(times), max(times), split[1:]
         if not split[1]:
             return  # revisions that came through a topic
@@ -91,7 +93,9 @@ class SplitTimes:
     def _look_for_disorder(
         self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], before: Newest | None
     ) -> None:
-        """Names the first record that is further out of order than the watermark strategy allows, and the one that it follows."""
+        """Warns about the first record that is further out of order than the watermark strategy allows, and names the record that
+        it follows.
+        """
         bound: Any = self._bound
         if times[0] >= (before.time if before else times[0]) - bound and sorted(times) == times:
             return

@@ -1,4 +1,4 @@
-"""Where the first step of a record ends and the second one begins."""
+"""Stages, at which the first step of a record (collecting) ends and the second step (processing) begins."""
 
 from __future__ import annotations
 
@@ -23,11 +23,13 @@ Each = Callable[[Any], Any]
 Columns = Callable[[list[Any], Sequence[int]], None]
 """Takes the values of a batch, and the indexes of the records that they came from."""
 Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
-"""Takes values with the entries of their keys and their times, and emits nothing. If it returns False it has changed nothing."""
+"""Handles values together with the entries of their keys and their times, and emits nothing. If it returns False it has changed
+nothing.
+"""
 
-PIECE = 512  # records whose decoded values fit into a processor's own cache
+PIECE = 512  # records whose decoded values fit into the CPU cache
 FEWEST_COMBINED = 4  # values
-UNCOMBINED = 16  # batches that are taken value by value after one that could not be combined
+UNCOMBINED = 16  # batches handled value by value after one that could not be combined
 
 log = logging.getLogger("holdfast")
 
@@ -45,8 +47,8 @@ def _released(values: list[Any], first: int, end: int) -> Iterator[list[Any]]:
 
 
 class Stage:
-    """Where the first step of a record ends and the second one begins: an operator with effects that has none before it.
-    Behind another one values come one by one, to `each`."""
+    """The first operator with side effects on a path through the chain. The first step of a record ends here, and the second
+    begins. After another stage, values arrive one by one at `each`."""
 
     def __init__(self, operator: Operator, selector: Each | None, behind: Stage | None) -> None:
         self.operator, self.selector, self.behind = operator, selector, behind
@@ -55,22 +57,22 @@ class Stage:
         self.grouped = self.task.copy.co_partitioned
         self.keyless = operator.keyed and selector is None
         self.call: Each = nothing
-        self.routed = False  # its values come from other subtasks, which have made their keys
-        self._told = False  # of a key function that gives a value different keys
+        self.routed = False  # its values come from other subtasks, which computed their keys
+        self._told = False  # whether an inconsistent key function was reported
         self.whole = False  # it takes a KeyedBatch at a time
-        self.simple = False  # it has one table, and now one value a record
+        self.simple = False  # it has one table, and currently one value per record
         self.certain = False  # nothing can fail once the batch is collected
-        self.times: Callable[[Sequence[int]], None] | None = None  # takes those of the next records
-        self.combine: Combine | None = None  # takes many values at once, where no function of the program sees them
-        self._without_combining = 0  # batches to go, after one that could not be combined
+        self.times: Callable[[Sequence[int]], None] | None = None  # receives the timestamps of the next records
+        self.combine: Combine | None = None  # handles many values at once, if no user function sees them
+        self._without_combining = 0  # remaining batches that are not combined
         self.reads_values = True  # False: the operator needs only keys and times
         self._owns_values = False  # nobody else has the list of values
         self._missed = False  # the working copy lacked keys of the previous batch
-        self.puts_out = False  # records that the host takes, here or behind it
+        self.puts_out = False  # this stage or a later one emits records to the host
         self.values: list[Any] = []
         self.keys: Sequence[Any] = []
         self.records: Sequence[int] = []
-        self.entries: list[Sequence[Entry]] = []  # of each table, one for each value
+        self.entries: list[Sequence[Entry]] = []  # for each table, one entry for each value
 
     def publishes(self) -> None:
         self.puts_out = True
@@ -78,16 +80,16 @@ class Stage:
             self.behind.publishes()
 
     def reach(self, start: int, stop: int) -> int:
-        """The record up to which it can catch up with other stages. Nobody stops while catching up: where that could put out more
-        than there is room for (12.3), steps are short."""
+        """Returns the record up to which this stage can catch up with other stages. Catching up is never interrupted, so its
+        steps are short if they could emit more than there is room for (12.3)."""
         return start + 1 if self.puts_out else stop
 
     def clear(self) -> None:
-        """Forgets the batch before: the next one may not come here."""
+        """Forgets the previous batch, because the next one may not reach this stage."""
         self.values, self.keys, self.records, self._owns_values = [], [], (), False
 
     def gather(self, columns: list[list[Any]]) -> None:
-        """Moves what was collected of one piece of a batch to the end of `columns`, which are empty before the first piece."""
+        """Moves the collected values of one piece of a batch to the end of `columns`, which are empty before the first piece."""
         parts = self._columns()
         if not columns:
             columns += [[] for _ in parts]
@@ -109,7 +111,7 @@ class Stage:
         return chain.from_iterable(_released(self.values, first, end))
 
     def collect(self, values: list[Any], records: Sequence[int]) -> None:
-        """Notes the values of a batch; records are the indexes of those that they came from."""
+        """Notes the values of a batch. `records` holds the index of the record that each value came from."""
         self.values, self.records, self.keys = values, records, values
         if (selector := self.selector) is arrived:
             first, given = self.task.origins.first, self.task.arrived
@@ -127,7 +129,9 @@ class Stage:
             self.keys = [(partitions[record], key) for record, key in zip(self.records, self.keys)]
 
     def _take_routed_keys(self) -> None:
-        """Lets values keep the keys by which they were sent here. The key function was called again only for the keys' type."""
+        """Makes values keep the keys by which they were routed here. The key function was called again only to learn the keys'
+        type.
+        """
         batch, first, keys = self.task.routed, self.task.origins.first, self.operator.keys
         lengths = [length - 1 for length in batch.key_lengths]
         if self.task.origins.has_withdrawals:  # which have no keys
@@ -146,13 +150,13 @@ class Stage:
                 )
 
     def leave_out(self, failed: Container[int]) -> None:
-        """Forgets the values of records that have failed since: one of several values may have, or another stage."""
+        """Drops the values of records that have failed since, in another of their values or in another stage."""
         kept = [record not in failed for record in self.records]
         self.values, self.keys = list(compress(self.values, kept)), list(compress(self.keys, kept))
         self.records = list(compress(self.records, kept))
 
     def look_up(self) -> Missing:
-        """Finds the entries of all keys, and returns those that the copy does not have."""
+        """Finds the entries of all keys, and returns those that the working copy lacks."""
         missing: Missing = []
         self.entries = []
         distinct = set(self.keys) if self._missed and self.task.placement is None else None
@@ -177,19 +181,19 @@ class Stage:
         return missing
 
     def complete(self) -> None:
-        """Adds the entries that were missing, once the copy has them."""
+        """Adds the missing entries, once the working copy has them."""
         for i, (table, entries) in enumerate(zip(self.tables, self.entries)):
             if not all(entries):
                 self.entries[i] = list(map(table.entries.__getitem__, self.keys))
 
     def run(self, start: int, stop: int, inbox: Any) -> int:
-        """Processes records from start to stop, and ends after the current one if the inbox has something. Returns
-        the record that is next."""
+        """Processes the records from start to stop, and ends after the current record if the inbox has an event. Returns the next
+        record."""
         records, call = self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         self.task.several, self.operator.keyless = False, self.keyless
         if self.whole:
-            step = 1 if self.task.origins.has_labels else max(end - first, 1)  # what a revision causes keeps its mark
+            step = 1 if self.task.origins.has_labels else max(end - first, 1)  # the effects of a revision keep its label
             for i in range(first, end, step):
                 self._run_batch(i, i + step, [entries[i : i + step] for entries in self.entries])
         elif self._combined(first, end):
@@ -238,7 +242,7 @@ class Stage:
         return None
 
     def _combined(self, first: int, end: int) -> bool:
-        """Lets the operator take the values all at once, and reports whether it has."""
+        """Offers all values to the operator at once, and reports whether it has handled them."""
         if self.combine is None or end - first < FEWEST_COMBINED:
             return False
         if self._without_combining:
@@ -252,8 +256,8 @@ class Stage:
         return False
 
     def run_undoable(self, start: int, stop: int, inbox: Any) -> int:
-        """The same, where a record with which a function fails is undone and the others go on. For one table, and one value a
-        record, which is what most programs have: what a record may change is noted in local variables."""
+        """Like `run`, but undoes a record on which a function fails, and continues with the others. It handles the common case of
+        one table and one value per record, where local variables can hold everything that a record may change."""
         undo, records, call = self.task.undo, self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         if self._combined(first, end):
@@ -278,13 +282,13 @@ class Stage:
         return stop
 
     def note(self, start: int, stop: int) -> None:
-        """Lets everything be undone that `run` may do with these records."""
+        """Saves everything that `run` may change for these records, so that it can be undone."""
         first, end = bisect_left(self.records, start), bisect_left(self.records, stop)
         for table, entries in zip(self.tables, self.entries):
             self.task.undo.entries_of(table, entries[first:end])
 
     def run_one(self, i: int) -> None:
-        """Processes one value, so that it can be undone. Where it may be tried again, the function gets a copy."""
+        """Processes one value so that it can be undone. If it may be retried, the function gets a copy."""
         values = self.values
         if self.task.retries and not self.task.reuses_objects:
             kept, values[i] = values[i], copied(values[i])
@@ -329,7 +333,7 @@ class Stage:
             raise
 
     def each(self, value: Any) -> None:
-        """Takes a value from the current record of another stage. A key that is missing is asked for at once."""
+        """Handles a value from the current record of another stage. A missing key is fetched immediately."""
         try:
             key = value if self.selector is None else self.operator.keys.one(self.selector(value))
             if self.grouped:

@@ -18,16 +18,16 @@ _PLACE = struct.Struct(">4q")
 _TIMES = struct.Struct(">qq")
 
 Place = tuple[int, int, int, int]
-"""Tells the origins of one key apart: the start and the end of a window, or the times and numbers of joined values."""
+"""Distinguishes the origins of one key: the start and the end of a window, or the times and numbers of joined values."""
 
 
 class Stamp(NamedTuple):
-    """Marks a provisional result, and whatever stateless functions make of it."""
+    """Marks a provisional result, and the values that stateless functions derive from it."""
 
     origin: bytes
     version: int
-    requested: bool = False  # an early result, or one within the allowed lateness: sinks that append take it at once
-    withdrawal: bool = False  # the record has no value, and takes back all results of the origin up to the version
+    requested: bool = False  # an early result, or one within the allowed lateness; appended at once
+    withdrawal: bool = False  # the record has no value, and withdraws the origin's results up to the version
 
     def encode(self) -> bytes:
         return _STAMP.pack(self.origin, self.version, self.requested * REQUESTED | self.withdrawal * WITHDRAWAL)
@@ -42,7 +42,7 @@ class Label(NamedTuple):
     """Says that a value follows from a provisional or revised result."""
 
     stamp: Stamp | None  # None unless the value can be withdrawn
-    revision: bool  # an earlier result may have been passed on in the place of this one
+    revision: bool  # this result may replace one that was already emitted
 
     def unstamped(self) -> Label | None:
         """Returns the label for a consumer that takes no withdrawals."""
@@ -50,12 +50,12 @@ class Label(NamedTuple):
 
 
 PLAIN = Label(None, False)
-"""Overrides the label of the current record with none."""
+"""The empty label, which overrides the label of the current record."""
 REVISION = Label(None, True)
 
 
 class Withdrawal(NamedTuple):
-    """Takes back all results of an origin up to a version. It runs no code of the program."""
+    """Retracts all results of an origin up to a version. It runs no user code."""
 
     stamp: Stamp
     time: int  # the timestamp of the results

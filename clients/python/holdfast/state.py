@@ -18,7 +18,7 @@ T = TypeVar("T")
 K = TypeVar("K")
 V = TypeVar("V")
 NO_ENTRIES = OrderedMap({})  # is only read
-PART_BYTES = 16  # what an element of a list or an entry of a map takes beside its bytes, at most
+PART_BYTES = 16  # the maximum overhead of a list element or a map entry
 
 
 class State:
@@ -28,18 +28,18 @@ class State:
     __slots__ = (
         "_table", "_copy", "_ttl_ms", "_ttl", "_keep", "_hold", "_give", "_give_all", "_default", "_type", "_short", "_makers",
     )
-    _read_soon = False  # what was written is likely to be read by the next record of its key
+    _read_soon = False  # the key's next record is likely to read the written value
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
         self._table, self._copy, self._default = table, copy, default
         self._ttl, self._ttl_ms = ttl, ttl.ttl_ms if ttl else 0
         codec: Codec = table.kind.codec
         self._keep, self._hold, self._give, self._type = codec.hold, codec.hold, codec.give, codec.type
-        self._short = table.most() // 4 - PART_BYTES  # characters or bytes with which a value cannot be too large
+        self._short = table.most() // 4 - PART_BYTES  # up to this length a value cannot be too large
         if codec.type not in (int, float, bool):
             self._hold = self._hold_bounded
         self._give_all: Callable[[list[Any]], list[Any]] = lambda cells: list(map(codec.give, cells))
-        self._makers: dict[bytes, Callable[[], Any] | None] = {}  # of values that are kept decoded, by their bytes
+        self._makers: dict[bytes, Callable[[], Any] | None] = {}  # the cached decoded values, by their bytes
         if codec.name == "json":
             decoded = Decoded(codec.give, codec.untyped)
             self._give, self._give_all, self._makers = decoded.give, decoded.give_all, decoded.makers
@@ -47,7 +47,7 @@ class State:
                 self._hold = decoded.holder(self._hold, self._short, self._read_soon)
 
     def _hold_bounded(self, value: Any) -> Any:
-        """Refuses a value above the limit at once, so that the record that makes it is the one that fails."""
+        """Rejects an oversized value immediately, so that the record that caused it is the one that fails."""
         held = self._keep(value)
         if len(held) > self._short:
             table = self._table
@@ -59,7 +59,7 @@ class State:
         return held
 
     def _grown(self, held: Iterable[Any], more: int = 0) -> None:
-        """Looks at the size of a list or map to which some values were added, where it is bounded as a whole."""
+        """Checks the size of a list or map after values were added, if its total size is limited."""
         if not self._copy.divides:
             encode = self._table.kind.codec.encode
             self._table.grow(self._table.current, more + sum(len(encode(one)) + PART_BYTES for one in held))
@@ -77,7 +77,7 @@ class State:
         return self._ttl is not None and self._ttl.update_type is UpdateType.ON_READ_AND_WRITE
 
     def _at_key(self, error: StateError) -> StateError:
-        """An error of reading a value, with its key."""
+        """Adds the key to an error from reading a value."""
         key = self._table.current.key
         return StateError(f"{error} (at the key {self._table.keys.give(key[1] if self._copy.co_partitioned else key)!r})")
 
@@ -88,12 +88,12 @@ class ValueState(State, Generic[T]):
     __slots__ = ()
 
     def value(self) -> T | None:
-        """The value, or the descriptor's default (None unless it was set)."""
+        """Returns the value, or the descriptor's default (None unless it was set)."""
         value = self._table.current.value
         return self._default if value is None else value
 
     def update(self, value: T | None) -> None:
-        """Sets the value; None removes it. Raises StateError for one that the type of the state cannot keep."""
+        """Sets the value; None removes it. Raises StateError for a value that the state's type cannot store."""
         if type(value) is not self._type and value is not None:
             value = self._hold(value)
         table = self._table
@@ -108,7 +108,7 @@ class ValueState(State, Generic[T]):
         self.update(None)
 
     def get_all(self, keys: Iterable[Any]) -> list[T | None]:
-        """The values of many keys of the current batch, for `process_batch`."""
+        """Returns the values of many keys of the current batch, for `process_batch`."""
         default = self._default
         return [default if entry.value is None else entry.value for entry in self._table.entries_of(keys)]
 
@@ -126,7 +126,7 @@ class ValueState(State, Generic[T]):
 
 
 class IntState(ValueState[int]):
-    """An int of 64 bits. Its update is that of ValueState with another condition, without a call."""
+    """A 64-bit int. Its `update` is an inlined copy of ValueState's, with a different check."""
 
     __slots__ = ()
 
@@ -142,7 +142,7 @@ class IntState(ValueState[int]):
 
 
 class TextState(ValueState[str]):
-    """A str, which may have half of a surrogate pair and then is no text. As IntState."""
+    """A str. It rejects a lone surrogate, which is not valid text. Its `update` is inlined, as in IntState."""
 
     __slots__ = ()
 
@@ -158,7 +158,7 @@ class TextState(ValueState[str]):
 
 
 class HeldValueState(ValueState[T]):
-    """A value that has a TTL, or that a program could change. Its default comes from a function, each time another one."""
+    """A value that has a TTL, or that is mutable. A function creates a new default each time."""
 
     __slots__ = ()
     _read_soon = True
@@ -195,7 +195,7 @@ class HeldValueState(ValueState[T]):
         table = self._table
         entry = table.current
         if self._makers and entry.value != held:
-            self._makers.pop(entry.value, None)  # freed now, the old value is still in the processor's cache
+            self._makers.pop(entry.value, None)  # freed now, while the old value is still in the CPU cache
         entry.value = held
         if entry.generation != table.generation:  # Table.put, without a call
             entry.generation = table.generation
@@ -209,7 +209,7 @@ class HeldValueState(ValueState[T]):
             self._of(entry, self.update, value)
 
     def own(self, value: T) -> T:
-        """A value that shares nothing with one that a program may give to several keys."""
+        """Returns a deep copy of a value that a program may use for several keys."""
         return value if value is None else self._give(self._hold(value))
 
     def _of(self, entry: Entry, call: Callable[..., Any], *args: Any) -> Any:
@@ -229,7 +229,7 @@ class ReducingState(Generic[T]):
         self._state, self._reduce = state, reduce
 
     def get(self) -> T | None:
-        """The combined value, or None if nothing was added."""
+        """Returns the combined value, or None if nothing was added."""
         return self._state.value()
 
     def add(self, value: T) -> None:
@@ -247,7 +247,7 @@ class AggregatingState(Generic[T, V]):
         self._state, self._function = state, function
 
     def get(self) -> V | None:
-        """The result so far, or None if nothing was added."""
+        """Returns the result so far, or None if nothing was added."""
         accumulator = self._state.value()
         return None if accumulator is None else self._function.get_result(accumulator)
 
@@ -271,7 +271,7 @@ class ListState(State, Generic[T]):
         self._plain = copy.divides and not self._ttl_ms  # an element needs no time, and the list as a whole has no limit
 
     def get(self) -> list[T]:
-        """A copy of the list."""
+        """Returns a copy of the list."""
         entry = self._table.current
         if type(entry.value) is DividedList:
             entry.value = entry.value.whole(self._now())
@@ -323,7 +323,7 @@ class ListState(State, Generic[T]):
 
     def clear(self) -> None:
         entry = self._table.current
-        if entry.value is not None or self._ttl_ms:  # with a TTL the node may have elements that it does not show
+        if entry.value is not None or self._ttl_ms:  # with a TTL the node may have expired elements
             self._replace([])
 
     def _replace(self, held: list[Any]) -> None:
@@ -343,7 +343,7 @@ class MapState(State, Generic[K, V]):
         self._keys = keys
 
     def get(self, key: K) -> V | None:
-        """The value of a key, or None."""
+        """Returns the value of a key, or None."""
         try:
             entry = self._keys.encode(key)
         except Exception:
@@ -392,7 +392,7 @@ class MapState(State, Generic[K, V]):
     __delitem__ = remove
 
     def items(self) -> list[tuple[K, V]]:
-        """A copy of the entries, in the order of the encoded keys."""
+        """Returns a copy of the entries, in the order of the encoded keys."""
         if type(self._table.current.value) is DividedMap:
             return list(self.iterator())
         found = []
@@ -433,7 +433,7 @@ class MapState(State, Generic[K, V]):
         return [(key, value) for key in map(self._keys.decode, keys) if (value := self.get(key)) is not None]
 
     def _ordered(self) -> OrderedMap:
-        """All entries, which stay in order from here on: a range costs what is in it."""
+        """Returns all entries, and keeps them sorted from now on, so that a range costs only as much as its entries."""
         held = self._table.current.value
         if type(held) is not OrderedMap:
             if not (entries := self._held()):
@@ -442,7 +442,7 @@ class MapState(State, Generic[K, V]):
         return held
 
     def _remove_between(self, first: bytes, end: bytes) -> None:
-        """Removes the entries from one encoded key on and before another."""
+        """Removes the entries in a range of encoded keys that includes its start and excludes its end."""
         held = self._ordered()
         if keys := held.between(first, end):
             change = self._table.change(self._table.current)
@@ -453,14 +453,14 @@ class MapState(State, Generic[K, V]):
             change.update(dict.fromkeys(keys))
 
     def _to_bytes(self, value: V) -> bytes:
-        """Encodes a value as an entry would have it."""
+        """Encodes a value as an entry would store it."""
         return self._table.kind.codec.encode(self._hold(value))
 
     def _of_bytes(self, data: bytes) -> Any:
         return self._give(self._table.kind.codec.decode(data))
 
     def _held(self) -> Mapping[bytes, Any]:
-        """All entries as they are held, by the encoded keys."""
+        """Returns all entries in their held form, by encoded key."""
         current = self._table.current
         if type(current.value) is DividedMap:
             current.value = current.value.whole()

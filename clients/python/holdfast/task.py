@@ -42,9 +42,9 @@ def _no_timers(*_: Any) -> Any:
 
 
 def _only(results: list[Any]) -> Any:
-    """The value that a deserializer has for one record."""
+    """Returns a deserializer's value for one record."""
     if len(results) != 1:
-        raise RuntimeError(f"the deserializer raised StopIteration, or has {len(results)} values for a record")
+        raise RuntimeError(f"the deserializer raised StopIteration, or returned {len(results)} values for a record")
     return results[0]
 
 
@@ -62,14 +62,14 @@ class Task:
         fetch: Callable[[Missing], None],
     ) -> None:
         self.copy, self.restored, self.published = copy, restored, published
-        self.fetch = fetch  # asks for keys in the middle of a record
+        self.fetch = fetch  # fetches keys in the middle of a record
         self.subtask = assign.subtask_index, assign.parallelism, assign.attempt
         self.reading = assign.readings[-1].id if assign.readings else ""  # of the job (8.8)
         self.state_ids = {(state.operator_uid, state.state_name): state.id for state in assign.state_ids}
         self.key_types = {keys.operator_uid: keys.type for keys in assign.key_types}
         self.leaving = {(edge.operator_uid, edge.input): edge for edge in assign.outputs}
-        self.heads: dict[int, Head] = {}  # by the numbers of the edges; none: the chain has a source
-        self.made: dict[Any, Any] = {}  # what the inputs of an operator share
+        self.heads: dict[int, Head] = {}  # by edge number; empty if the chain has a source
+        self.made: dict[Any, Any] = {}  # the objects that the inputs of an operator share
         self._opened: dict[str, tuple[Operator, Any]] = {}
         self._origin: Head | None = None  # of the batch in hand
         self.stages: list[Stage] = []
@@ -79,59 +79,61 @@ class Task:
         self.placement = placement(assign)
         self.batch: list[Any] = []  # the records of `collect`
         self.origins = Origins(assign)
-        self.hand: tuple[Sequence[int], Any, int] = (), (), 0  # records of a stage, what follows the one in hand, the end
-        self.least: int | None = None  # records to take together where functions come before the stages; None: there are none
-        self.several = False  # records are in hand, and not one
-        self.failing: int | None = None  # the index of the record with which user code failed
-        self.together = 1  # how many records a function had that failed
-        self.tolerance: Tolerance | None = None  # takes records that fail; without one the attempt does
-        self.undo: Any = None  # an Undo, where there is a tolerance
-        self.failed: dict[int, Failed] = {}  # records of the batch that the tolerance takes, once those before them are done
-        self.retries = False  # some policy tries units again
+        self.hand: tuple[Sequence[int], Any, int] = (), (), 0  # a stage's records, an iterator after the current one, and the end
+        self.least: int | None = None  # the minimum run if functions precede the stages, else None
+        self.several = False  # several records are being processed together
+        self.failing: int | None = None  # the index of the record on which user code failed
+        self.together = 1  # how many records the failed call had
+        self.tolerance: Tolerance | None = None  # receives failed records; without it, the attempt fails
+        self.undo: Any = None  # an Undo, if there is a tolerance
+        self.failed: dict[int, Failed] = {}  # failed records of the batch, until the earlier ones are done
+        self.retries = False  # some policy retries units
         self.totals, self.units = Totals(), Units(self)
         self.metrics, self.samples, self.function_times = Registry(), Samples(self.timestamp), FunctionTimes()
         self._collect = self.function_times.marked(self._deserialize_and_pass, assign.operator_uid)
         self.ended = {(record.topic, record.partition, record.offset) for record in assign.failed_records}
         self.deserialize: Callable[[list[Any]], list[Any]] = list
         self.makes_new_values = False  # the deserializer is known to return no object twice
-        self._gaps = False  # it may have left out records of the batch
+        self._gaps = False  # the deserializer may have skipped records of the batch
         self._indexes: list[int] = []  # 0, 1, 2 and so on; a range would make an object for each number of each batch
         self.head: Columns = nothing
         self.uid = assign.operator_uid  # of the first operator
         self.reuses_objects = False  # values go from function to function without being copied
         self.job, self.completed = "", assign.latest_completed_id
-        self.arrived: Sequence[Any] = ()  # keys of the batch in hand, where another program has made them
-        self.routed = pb.OutputBatch()  # the batch in hand, if another subtask has sent it
+        self.arrived: Sequence[Any] = ()  # the keys of the current batch, if another program computed them
+        self.routed = pb.OutputBatch()  # the current batch, if another subtask has sent it
         self._settled = self._most = 0
         self.ask_due: Ask = _no_timers  # asks for timers that are due
         self.ask_in_record: Ask = _no_timers  # the same in the middle of a record
         self.strict, self.has_data_time, self.checkpoints = assign.strict_time, assign.data_time, assign.checkpoints_enabled
         self.closed_windows = {closed.operator_uid: closed.through_ms for closed in assign.closed_windows}
-        self.ended_through = {  # by the operators, the time up to which the end of an earlier run has emitted results
+        self.ended_through = {  # by operator, up to when the end of an earlier run emitted results
             one.operator_uid: one.ended_through_ms for one in assign.closed_windows if one.HasField("ended_through_ms")
         }
         self.out_of_orderness = assign.max_out_of_orderness_ms if assign.HasField("max_out_of_orderness_ms") else None
         self.withdraws, self.withdrawals, self.max_state_bytes = assign.withdrawals, Routes(), assign.max_state_bytes
-        self.unstamped_through = {  # by the operators, the time up to which earlier versions have emitted results without stamps
+        self.unstamped_through = {  # by operator, up to when earlier versions emitted unstamped results
             of.operator_uid: of.unstamped_through_ms for of in assign.closed_windows if of.HasField("unstamped_through_ms")
         }
-        self.label: Label | None = None  # of the result that a window or a join emits
+        self.label: Label | None = None  # the label of the result that a window or a join is emitting
         self.is_restored = assign.restored_checkpoint_id > 0
-        self.time, self.at = Timekeeper(self, lambda *args: self.ask_due(*args)), None  # the time in hand, if no record has it
+        # the current time, if no record supplies it
+        self.time, self.at = Timekeeper(self, lambda *args: self.ask_due(*args)), None
         self.event_time = assign.event_time
-        self.is_table = assign.loads_table  # its source is read to the end before time goes on
+        self.is_table = assign.loads_table  # its source is read to the end before time advances
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def tolerate(self, tolerance: Tolerance) -> None:
-        """Passes over records with which user code fails, or tries them again. It is called when the chain is complete."""
+        """Makes the task skip or retry records on which user code fails. It is called when the chain is complete."""
         self.tolerance, self.retries = tolerance, tolerance.retries
         self._set_undo(Undo(list(self.outputs), self.totals.counts))
         for letters in tolerance.letters:
             self.outputs += letters.outputs  # those are not undone
 
     def look_at_sizes(self, most: int) -> None:
-        """Looks after each record whether a value of keyed state has become larger than that; 0: no more. It takes its time, so
-        it is for attempts after one that found such a value only when the value left, together with those of other records."""
+        """Checks after each record whether a value of keyed state exceeds the given size, or stops checking if that is 0. The
+        check is slow. It is used only after an attempt has found an oversized value during a flush, where the record that caused
+        it is unknown."""
         self._most = most
         if self.tolerance is None:
             self._set_undo(Undo(list(self.outputs), self.totals.counts) if most else None)
@@ -160,12 +162,12 @@ class Task:
         return self._opened.setdefault(uid, (operator, function))
 
     def failed_records(self) -> int:
-        """How many the attempt has passed over. Any thread may ask."""
+        """Returns how many records the attempt has skipped. Any thread may call it."""
         return self.tolerance.count if self.tolerance is not None else 0
 
     def collect(self, records: list[Any], done: int = 0, first: int = 0, run_ends: Sequence[int] = ()) -> Missing:
-        """The first step of some records, after as many, from the first one of their batch on. Returns the keys that the second
-        one needs and the copy does not have."""
+        """Runs the first step for some records, given the number of records before them and their first index in the batch.
+        Returns the keys that the second step needs and the working copy lacks."""
         if self._origin is None:
             self.origins.read(records, run_ends)
         else:
@@ -193,7 +195,9 @@ class Task:
         return self.makes_new_values and self._origin is None and self.least in (None, 1)
 
     def runs_pieces(self) -> bool:
-        """Reports whether both steps should take one piece at a time: no request and no stage would gain from a whole batch."""
+        """Reports whether both steps should handle one piece at a time, because no request and no stage would gain from a whole
+        batch.
+        """
         gains = any(stage.whole or stage.certain or stage.combine for stage in self.stages)
         return self.copy.has_all_keys() and self._takes_pieces() and not gains
 
@@ -206,7 +210,7 @@ class Task:
         self.head(values, indexes)
 
     def _collect_pieces(self, records: list[Any]) -> None:
-        """Takes a few records at a time through all functions, so that their values stay in the processor's cache."""
+        """Passes a few records at a time through all functions, so that their values stay in the CPU cache."""
         gathered: list[list[list[Any]]] = [[] for _ in self.stages]
         self._indexes += range(len(self._indexes), len(records))
         for piece in self.origins.pieces(PIECE):
@@ -217,7 +221,9 @@ class Task:
             stage.take_gathered(columns)
 
     def _deserialize_all(self, records: list[Any]) -> list[Any]:
-        """Deserializers make new values, so those are not copied. One that returns an object twice is called for each record."""
+        """Deserializes all records. Deserializers create new values, so those are not copied. A deserializer that returns the
+        same object twice is called record by record.
+        """
         values = self.deserialize(records)
         self._gaps = type(values) is WithGaps
         return values if self.makes_new_values or self.reuses_objects or not repeats(values) else []
@@ -228,11 +234,11 @@ class Task:
         return value if self.reuses_objects else copied(value)
 
     def chooses_key_type(self) -> bool:
-        """Reports whether the next records decide the type of some keys, in a program that passes over those of another type."""
+        """Reports whether the next records decide the type of some keys, in a program that skips keys of another type."""
         return self.tolerance is not None and any(stage.selector and not stage.operator.keys.known_type for stage in self.stages)
 
     def enter(self, body: pb.Input) -> list[Any]:
-        """Begins a batch of another subtask. Returns its records, as they are held."""
+        """Begins a batch from another subtask. Returns its records in their held form."""
         self._origin = head = self.heads[body.edge_id]
         self.origins.enter(body.batch)
         self.routed = body.batch
@@ -248,7 +254,7 @@ class Task:
         return [next(held) if length else None for length in lengths]
 
     def next_place(self, records: list[Any], index: int) -> Place | None:
-        """Which record of a source one of a batch is, or comes from, before it is collected."""
+        """Returns the source record that a record of a batch is or derives from, before it is collected."""
         if self._origin is None:
             self.origins.read(records[index : index + 1])
         else:
@@ -256,13 +262,14 @@ class Task:
         return self.origins.place(0)
 
     def in_hand(self) -> int | None:
-        """The index of the record that is processed, if there is one."""
+        """Returns the index of the current record, if there is one."""
         records, left, end = self.hand
         at = end - length_hint(left) - 1
         return records[at] if 0 <= at < len(records) else None
 
     def came(self) -> Came:
-        """Where the current record comes from. Of several the first has the time, and none is the origin."""
+        """Returns the origin of the current record. If several are processed together, it has the first one's time and no origin.
+        """
         index, label = self.in_hand(), self.label
         if label is not None and label is not PLAIN:
             return Came([self.timestamp() or 0], [REVISED if label.stamp is None else label], [0])
@@ -287,23 +294,25 @@ class Task:
         return label is not None and label.revision
 
     def timestamp(self) -> int | None:
-        """The time of what is in hand: a record, a timer, or what a function has emitted with a time of its own."""
+        """Returns the current timestamp: that of the record or timer, or the one that a function has given its output."""
         if self.at is not None:
             return self.at
         index = self.in_hand()
         return None if index is None else self.time_of(index)
 
     def time_of(self, index: int) -> int | None:
-        """That of a record of the batch, if it has one. Where time goes through the job each has."""
+        """Returns the timestamp of a record of the batch, if it has one. In a job with event time, every record has one."""
         return self.origins.time(index) or (0 if self.event_time else None)
 
     def time_and_headers(self) -> tuple[int | None, Sequence[tuple[str, bytes | None]]]:
-        """What the current record has beside key and value. Those of another subtask have no headers."""
+        """Returns the timestamp and the headers of the current record. Records from another subtask have no headers."""
         index, time = self.in_hand(), self.timestamp()
         return time, () if index is None or self._origin is not None else self.batch[index].headers() or ()
 
     def shown(self, index: int) -> Any:
-        """A record of the batch for people. Of another subtask it is what that put out, with its place in the source."""
+        """Describes a record of the batch for messages. For a record from another subtask, it shows the emitted value and its
+        position in the source.
+        """
         record, head = self.batch[index], self._origin
         if head is None:
             return record
@@ -313,7 +322,7 @@ class Task:
         return head.shown(record, self.origins.place(index))
 
     def _without_ended(self, records: list[Any]) -> list[int]:
-        """The indexes of all records but those that ended attempts before."""
+        """Returns the indexes of all records, except those that have ended earlier attempts."""
         kept = []
         for index in range(len(records)):
             place = self.origins.place(index)
@@ -327,7 +336,7 @@ class Task:
     def for_all(
         self, whole: Each, one: Each, values: list[Any], records: Sequence[int], operator: str
     ) -> tuple[list[Any], list[Any], Sequence[int]]:
-        """Calls a function without effects for all values at once, or where that fails for one after the other. Returns the
+        """Calls a function without side effects for all values at once or, if that fails, for one value at a time. Returns the
         results with their values and records."""
         try:
             if len(results := whole(values)) == len(values):
@@ -335,16 +344,16 @@ class Task:
         except Failure:
             raise
         except USER_CODE:
-            pass  # it comes again with the value that it is about
+            pass  # the error recurs below, with the value that causes it
         return self.for_each(one, values, records, operator, changes=False)
 
     def for_each(
         self, call: Callable[..., Any], values: list[Any], records: Sequence[int], operator: str, *more: Iterable[Any],
         keep: Callable[[Iterator[Any]], Iterator[Any]] | None = None, changes: bool = True,
     ) -> tuple[list[Any], list[Any], Sequence[int]]:
-        """Calls a function without effects with each value, and with what `more` has for it. Returns the results with their
-        values and records; those of records with which it fails are left out. `keep` gets each result before the next call.
-        `changes`: the function may change its value, so it needs a copy where it may be called again."""
+        """Calls a function without side effects with each value, and with that value's item of `more`. Returns the results with
+        their values and records, omitting the records on which the function fails. `keep` gets each result before the next call.
+        `changes` says that the function may modify its value, so it needs a copy if it may be called again."""
         if self.retries:
             call, keep = self.units.retried(partial(_afresh, call, keep, changes and not self.reuses_objects), operator), None
         results: list[Any] = []
@@ -353,7 +362,7 @@ class Task:
         while len(results) < len(values):
             try:
                 calls = map(call, *columns)
-                results.extend(calls if keep is None else keep(calls))  # what came before an error stays
+                results.extend(calls if keep is None else keep(calls))  # results before an error are kept
                 if len(results) < len(values):
                     raise RuntimeError("the function raised StopIteration")  # where it does, `map` just ends
             except USER_CODE as error:
@@ -366,7 +375,7 @@ class Task:
         return list(compress(results, kept)), list(compress(values, kept)), list(compress(records, kept))
 
     def fail(self, record: int, error: BaseException, operator: str) -> None:
-        """Notes a record with which the code of an operator failed. Raises the error where that is not tolerated."""
+        """Notes a record on which an operator's code failed. Raises the error if failures are not tolerated."""
         if self.tolerance is None or not self.tolerance.passes_over(error, operator):
             blame(error, operator)
             self.failing = record
@@ -386,8 +395,8 @@ class Task:
         self._settled = max(self._settled, stop)
 
     def count_failed(self, record: Any, why: Failed) -> None:
-        """Counts a unit that is passed over, at the operator whose code has failed. A key function that runs before an edge
-        counts at the operator that sends over it, since a subtask reports only the operators of its own chain."""
+        """Counts a skipped unit for the operator whose code has failed. A key function that runs before an edge counts for the
+        sending operator, since a subtask reports only the operators of its own chain."""
         senders = [edge.from_uid for (uid, _), edge in self.leaving.items() if uid == why.operator]
         tally = self.totals.of(senders[0] if senders and why.operator not in self.totals else why.operator)
         if self.tolerance.policy(why.error, why.operator).letters is None:  # type: ignore[union-attr]
@@ -399,7 +408,7 @@ class Task:
             tally.notice("failed", message(record, why), logged=True)
 
     def without_bad_keys(self, limit: int) -> Missing:
-        """Lets the records fail whose keys cannot be stored, or are larger than that. Returns the keys that are missing still."""
+        """Fails the records whose keys cannot be stored or exceed the size limit. Returns the keys that are still missing."""
         for stage in self.stages:
             for record, key in zip(stage.records, stage.keys if stage.tables else ()):
                 try:
@@ -413,12 +422,12 @@ class Task:
         return list(chain.from_iterable(stage.look_up() for stage in self.stages))
 
     def complete(self) -> None:
-        """Makes the batch ready once its missing keys are there."""
+        """Completes the batch once its missing keys have arrived."""
         for stage in self.stages:
             stage.complete()
 
     def run(self, start: int, stop: int, inbox: Any) -> int:
-        """The second step. The first stage says where a cut is made, the others catch up with it."""
+        """Runs the second step. The first stage decides where a cut is made, and the other stages catch up with it."""
         if self.undo is not None and not all(stage.certain for stage in self.stages):
             stop = self._run_undoable(start, stop, inbox)
         elif self.stages:
@@ -437,7 +446,9 @@ class Task:
         return stop
 
     def _take_withdrawals(self, start: int, stop: int) -> None:
-        """A withdrawal may come later than its place, since it spares newer versions, but not after a cut or a watermark."""
+        """Handles withdrawals. A withdrawal may be handled later than its position, because it does not affect newer versions,
+        but not after a cut or a watermark.
+        """
         for withdrawal in filter(None, map(self.origins.withdrawal, range(start, stop))):
             self._origin.withdraw(withdrawal)  # type: ignore[union-attr]
 
@@ -454,12 +465,12 @@ class Task:
         return start
 
     def _run_undoable(self, start: int, stop: int, inbox: Any) -> int:
-        """The same, where records that fail are undone."""
+        """Like `run`, but undoes records that fail."""
         stages, undo = [stage for stage in self.stages if stage.records], self.undo
         if len(stages) == 1 and stages[0].whole and not self._most:
             if self._run_together(stages[0], start, stop):
                 return stop
-            inbox = ()  # or what is left would be tried together again, and perhaps fail again
+            inbox = ()  # otherwise the rest would be tried together again, and might fail again
         elif len(stages) == 1 and stages[0].simple and not (self._most or self.retries):
             return stages[0].run_undoable(start, stop, inbox)
         places, steps, rows = [bisect_left(stage.records, start) for stage in stages], undo.steps, undo.counter()
@@ -472,7 +483,7 @@ class Task:
                 for n, stage in enumerate(stages):
                     records, i = stage.records, places[n]
                     while i < len(records) and records[i] <= record:
-                        if records[i] == record:  # else another value of its record has failed
+                        if records[i] == record:  # otherwise another value of its record has failed
                             stage.run_one(i)
                         i += 1
                     places[n] = i
@@ -503,7 +514,7 @@ class Task:
         stage.note(start, stop)
         values = stage.values
         try:
-            stage.values = values if self.reuses_objects else copied_all(values)  # they may be needed again, as they are now
+            stage.values = values if self.reuses_objects else copied_all(values)  # the unchanged values may be needed again
             stage.run(start, stop, ())
         except USER_CODE:
             self.undo.back()
@@ -513,7 +524,7 @@ class Task:
         return True
 
     def snapshot(self, checkpoint: int) -> list[pb.OperatorState]:
-        """Operator state as it is between two records; 0 is the end of the source."""
+        """Returns the operator state between two records. Checkpoint 0 means the end of the source."""
         states = []
         for operator, function in self.functions:
             if hasattr(function, "snapshot_state"):
@@ -529,7 +540,7 @@ class Task:
         for letters in self.tolerance.letters if self.tolerance is not None else ():
             letters.close()
         functions, self.functions = self.functions, []
-        with ExitStack() as closing:  # one that fails does not keep the others open
+        with ExitStack() as closing:  # a failure to close one does not keep the others open
             if self._loop is not None:
                 closing.callback(self._loop.close)
             for _, function in reversed(functions):
@@ -537,7 +548,7 @@ class Task:
                     closing.callback(function.close)
 
     def waiting(self, call: Callable[..., Any], single: bool) -> Callable[..., Any]:
-        """A coroutine function as one that waits for its result, or for all that it yields."""
+        """Wraps a coroutine function as a function that waits for its result, or for all values that it yields."""
         return lambda *args: self.wait_for(call(*args) if single else collected(call(*args)))
 
     def wait_for(self, coroutine: Any) -> Any:

@@ -1,4 +1,4 @@
-"""What the time of an attempt goes into."""
+"""How an attempt spends its time."""
 
 from __future__ import annotations
 
@@ -13,7 +13,9 @@ BUSY, IDLE, BACKPRESSURED = "busy_ms", "idle_ms", "backpressured_ms"
 
 
 class TaskTimes:
-    """The clock is read where a wait begins or ends, never for a record. The thread of the heartbeats asks meanwhile."""
+    """The time spent in each activity. The clock is read when a wait begins or ends, never for each record. The heartbeat thread
+    reads the times concurrently.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -21,7 +23,7 @@ class TaskTimes:
         self._now, self._since = BUSY, time.monotonic()
 
     def turn(self, to: str | None = None) -> None:
-        """Ends one activity and begins another; None: the same goes on."""
+        """Ends one activity and begins another. With None, the same activity continues."""
         with self._lock:
             now = time.monotonic()
             self._spent[self._now] += now - self._since
@@ -29,7 +31,7 @@ class TaskTimes:
 
     @contextmanager
     def waiting(self, what: str) -> Iterator[None]:
-        """Is around a wait between two records."""
+        """A context manager for a wait between two records."""
         self.turn(what)
         try:
             yield

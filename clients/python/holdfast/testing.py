@@ -7,8 +7,8 @@
         test.send("a", "b", "a")
         assert test.output() == ["a 1", "b 1", "a 2"]
 
-The functions run as in a job, with the same types of state, limits, timers and policies for errors. No node is asked, and time
-passes when the test says so."""
+The functions run as in a job, with the same types of state, limits, timers and policies for errors. No node is involved, and time
+passes only when the test advances it."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class DeadLetter(NamedTuple):
 
 
 class _Source:
-    """Where the values of a test come from."""
+    """The source of a test's values."""
 
     def spec(self) -> job.SourceSpec:
         return job.SourceSpec()
@@ -105,7 +105,7 @@ class _Copy(WorkingCopy):
 
 
 class _Row(NamedTuple):
-    """A value that has come out, or a withdrawal."""
+    """An emitted value, or a withdrawal."""
 
     value: Any
     time: int | None
@@ -113,7 +113,7 @@ class _Row(NamedTuple):
 
 
 class _Results(Output):
-    """What comes out at an end of the stream, and when."""
+    """Collects the values at one end of the stream, with their times."""
 
     def __init__(self, test: StreamTest) -> None:
         self.rows: list[_Row] = []
@@ -156,16 +156,16 @@ class _Letters:
 class StreamTest:
     """Runs a part of a program in a test, without a cluster.
 
-    `build` gets a stream, or one for each of its parameters, and returns what is looked at: a stream, or several. The lines in it
-    are those of the program. Values are sent as they are, in place of what a deserializer makes of records.
+    `build` gets one stream for each of its parameters, and returns the stream or streams to inspect. Its body is the code of the
+    program. Values are sent as they are, instead of being deserialized from records.
 
-    `clock` is the time at which the test begins, in ms since 1970 or as a datetime. Values have the time of the clock where
-    `send` names none. `configure` gets the environment, for settings such as `env.on_record_error(skip())` and
+    `clock` is the time at which the test begins, in ms since 1970 or as a datetime. Values get the clock's time unless `send`
+    gives them one. `configure` gets the environment, for settings such as `env.on_record_error(skip())` and
     `env.enable_strict_time()`.
 
-    Values do not move the watermark. On a cluster it follows them some ms later, so whether a value that is further out of order
-    than its strategy allows comes late depends on the pace; the log names the first such value. Call `watermark` to test either
-    outcome."""
+    Values do not advance the watermark. On a cluster, the watermark follows them a few ms later. Whether a value that is more out
+    of order than its strategy allows is late then depends on timing, and the log names the first such value. Call `watermark` to
+    test either outcome."""
 
     def __init__(
         self, build: Callable[..., Any], clock: int | datetime = 0,
@@ -175,8 +175,8 @@ class StreamTest:
         self._configure, self._node, self._letters = configure, TestNode(), _Letters()
         self._results: list[_Results] = []
         self._loading = True  # values wait for the tables of joins
-        self._sent: dict[str, int] = {}  # by the sources, how many values they have had
-        self._before: list[job.OperatorTotals] = []  # of the attempts before the last restart
+        self._sent: dict[str, int] = {}  # the number of values sent to each source
+        self._before: list[job.OperatorTotals] = []  # the totals of the attempts before the last restart
         self._deploy(build)
         self._begin({}, [])
 
@@ -228,7 +228,7 @@ class StreamTest:
         self._settle()
 
     def _sleep(self, seconds: float) -> None:
-        """Lets the pause before a retry pass by the clock of the test."""
+        """Advances the test's clock by the pause before a retry."""
         self.now += round(seconds * 1000)
 
     # What happens
@@ -268,8 +268,8 @@ class StreamTest:
     def watermark(self, time: int | datetime, data_time: int | datetime | None = None) -> None:
         """Advances the watermark, which fires the timers and windows that are due by then.
 
-        With `data_time` it is the clock that has moved the watermark, as during a pause of the producer, and the records have
-        only come that far: values between the two times revise the results of their windows."""
+        `data_time` simulates a watermark that the clock has advanced, as during a pause of the producer, while the records have
+        only reached `data_time`. Values between the two times then revise the results of their windows."""
         if data_time is not None and self._env.strict_time:
             raise JobProgramError("in strict time the clock does not move the watermark: leave data_time out")
         self._reached = max(self._reached, millis(time))
@@ -299,9 +299,9 @@ class StreamTest:
         key_types = seen_key_types(operator for operator, _ in task.functions)
         task.close()
         self._begin(contents, key_types)
-        self._task.copy.arrivals = task.copy.arrivals  # the clock of a test may stand still
+        self._task.copy.arrivals = task.copy.arrivals  # the clock of a test may not advance
 
-    # What is to be seen
+    # Inspecting the results
 
     def output(self, stream: int = 0, times: bool = False) -> list[Any]:
         """Returns the values emitted since the last call. If the function returned several streams, pass the index of one. With
@@ -328,7 +328,7 @@ class StreamTest:
         return seen
 
     def timers(self, key: Any, uid: str = "", domain: TimeDomain | None = None, name: str | None = None) -> list[int]:
-        """The times for which a function has set timers for a key: all, or those of a domain or a name."""
+        """Returns the times for which a function has set timers for a key, optionally only those of one domain or name."""
         operator = self._keyed(uid)
         _, held = operator.keys.pack([operator.keys.one(key)])
         of = [timers.table.state_id for its, timers in operator.time.timers.items() if domain in (None, its)]
@@ -336,12 +336,12 @@ class StreamTest:
         return sorted(timer.timestamp for timer in found if timer.key == held and name in (None, timer.name))
 
     def time(self) -> int | None:
-        """That of the current value, or of the timer."""
+        """Returns the timestamp of the current value or timer."""
         return self._task.timestamp()
 
     @property
     def late_records(self) -> int:
-        """How many values came too late for windows and joins since the last restart."""
+        """Returns how many values were too late for windows and joins since the last restart."""
         return sum(totals.late + totals.late_emitted for totals in self._task.totals.proto())
 
     def dead_letters(self) -> list[DeadLetter]:
@@ -351,7 +351,7 @@ class StreamTest:
         return rows
 
     def totals(self, uid: str) -> dict[str, int]:
-        """What an operator has done since the test began, as `holdfast describe` counts it: records_in, records_out, late,
+        """Returns an operator's totals since the test began, as `holdfast describe` counts it: records_in, records_out, late,
         late_emitted, skipped, dead_lettered and revised. The uid of a source is the name of its parameter."""
         found = self._totals(uid)
         return {name: sum(getattr(totals, name) for totals in found) for name in COUNTS}
@@ -396,7 +396,7 @@ class StreamTest:
         return found[0]
 
     def _settle(self) -> None:
-        """Fires what is due, and lets the node have what has changed."""
+        """Fires the due timers, and flushes all changes to the node."""
         self._node.flush(self._task.copy)
         self._task.time.advance(self._reached, self._data_time, self._loading)
         self._task.time.tick()

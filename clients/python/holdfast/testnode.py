@@ -1,4 +1,4 @@
-"""What stands in for a node in `holdfast.testing`: it keeps state and timers, and judges new versions of a program."""
+"""The stand-in for a node in `holdfast.testing`. It stores state and timers, and validates new versions of a program."""
 
 from __future__ import annotations
 
@@ -19,19 +19,20 @@ _INT64 = struct.Struct("<q")
 
 
 class TestNode:
-    """Keeps values as of the last restart, and timers since they were set."""
+    """Stores values as of the last restart, and timers as soon as they are set."""
 
     __test__ = False  # for pytest
 
     def __init__(self) -> None:
         self.spec = job.JobSpec()
-        self.ids: dict[tuple[str, str], int] = {}  # of all states that any version has had, by operator and name
+        self.ids: dict[tuple[str, str], int] = {}  # the ids of all states of any version, by operator and name
         self.values: dict[int, dict[Any, bytes]] = {}
         self.timers: dict[int, set[bytes]] = {}
-        self.closed: dict[str, int] = {}  # by operator, the last ms of the windows that an earlier version has given up
+        self.closed: dict[str, int] = {}  # by operator, the last ms of the windows that an earlier version discarded
 
     def deploy(self, spec: job.JobSpec, watermark: int, data_time: int) -> None:
-        """Takes the first version of the program, or another one at these times. Refuses what a cluster would refuse."""
+        """Deploys the first version of the program, or a new version at the given times. Rejects whatever a cluster would reject.
+        """
         new = {operator.uid: operator for operator in spec.operators}
         for old in self.spec.operators:
             _check_version(old, new.get(old.uid, job.Operator()))
@@ -74,7 +75,7 @@ class TestNode:
         return Due([key for key, time in times.items() if time <= last], [], next((t for t in times.values() if t > last), None))
 
     def flush(self, copy: WorkingCopy) -> None:
-        """Takes what has changed, or refuses it."""
+        """Accepts or rejects the changes of a flush."""
         copy.write_held_back()
         for table in copy.tables:
             for entry in table.dirty if table.state_id in self.timers else ():
@@ -84,7 +85,7 @@ class TestNode:
             changes.table.acknowledged = changes.generation
 
     def keep(self, copy: WorkingCopy) -> None:
-        """Stores all values, as a checkpoint has them."""
+        """Stores all values, as a checkpoint would."""
         for table in copy.tables:
             stored = self.values.get(table.state_id, {})
             for key, entry in table.entries.items() if table.state_id in self.values else ():
@@ -94,7 +95,7 @@ class TestNode:
 
 
 def _stored(kind: Any, held: Any) -> bytes:
-    """A value as a node has it."""
+    """Returns a value in the form in which a node stores it."""
     encode = kind.codec.encode
     if isinstance(kind, Values):
         return _INT64.pack(held[0]) + encode(held[1]) if kind.timed else encode(held)

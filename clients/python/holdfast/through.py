@@ -23,16 +23,16 @@ from .task import Task
 from .throughtopic import KafkaTopic, TopicSource
 from .watermarks import WatermarkStrategy
 
-VALUE = b"\x02"  # the first byte; 1 is a null, which no value of Python is
+VALUE = b"\x02"  # the first byte; 1 means null, which Python never writes
 JOB_SIZE, CUT_SIZE, DIGITS = 12, 8, 8
-MAX_ORIGINS = 500  # jobs before this one that may have records in a topic which are not read yet
+MAX_ORIGINS = 500  # earlier jobs that may have unread records in a topic
 SERVERS = "bootstrap.servers"
 REVISION, TIME = "__holdfast.revision", "__holdfast.timestamp"
 """The headers of a record that comes from a revised result, and of one with a time that Kafka would refuse as its timestamp."""
 
 
 class ThroughSink:
-    """The sink into a topic. What the job guarantees is known when the job is complete."""
+    """The sink that writes the topic. Its guarantee is known only once the job is complete."""
 
     def __init__(self, env: Any, topic: KafkaTopic, source: str) -> None:
         self._env, self.topic, self.source = env, topic, source
@@ -54,7 +54,9 @@ class ThroughSink:
 
 
 class Lineage:
-    """Knows the jobs whose records belong to this one: those from whose snapshots it went on, up to their cuts, and itself."""
+    """Tracks the jobs whose records belong to this job: the job itself, and the jobs whose snapshots it descends from, up to
+    their cuts.
+    """
 
     def __init__(self, job_id: str = "") -> None:
         self.job = f"{job_id[:JOB_SIZE]:<{JOB_SIZE}}"
@@ -80,17 +82,17 @@ class Lineage:
             self._state.put(self._key, checkpoint)
 
     def has(self, value: bytes | None) -> bool:
-        """Whether a record is of this job."""
+        """Reports whether a record belongs to this job."""
         if value is not None and value.startswith(self._own):
             return True
         if value is None or len(value) < 1 + JOB_SIZE + CUT_SIZE or value[:1] != VALUE:
-            raise StateError("something else has written it to the topic: give `through` a topic of its own")
+            raise StateError("another producer has written this record to the topic: give `through` a topic of its own")
         name, after = value[1 : 1 + JOB_SIZE], value[1 + JOB_SIZE : 1 + JOB_SIZE + CUT_SIZE]
         return int.from_bytes(after, "big") < self._before.get(name, 0)
 
 
 class Passing:
-    """Makes a record of each value. As a function of the task it is told of each cut."""
+    """Converts each value into a record. It is a function of the task, so it is notified of each cut."""
 
     def __init__(self, task: Task, stage: Stage, given: Input, codec: Crossing) -> None:
         self._task, self._stage, self._selector, self._codec = task, stage, given.selector, codec
@@ -120,7 +122,7 @@ class Passing:
 def through(env: Graph, given: Input, without_keys: list[Input], topic: KafkaTopic) -> Node:
     """Adds the sink and the source of a topic. Returns the source."""
     if not isinstance(topic, KafkaTopic):
-        raise JobProgramError(f"through needs a KafkaTopic, and got {type(topic).__name__}")
+        raise JobProgramError(f"through needs a KafkaTopic, but got {type(topic).__name__}")
     uid = env.free_uid(f"{given.node.uid}-through")
     sink = ThroughSink(env, topic, uid)
     writes = env.add(Node(env.free_uid(f"{uid}-sink"), f"Sink: {topic.name}", sink=sink))
@@ -155,7 +157,7 @@ def through(env: Graph, given: Input, without_keys: list[Input], topic: KafkaTop
 
 
 class Arriving:
-    """Makes values of records."""
+    """Converts records back into values."""
 
     def __init__(self, task: Task, lineage: Lineage, codec: Crossing, take: Columns) -> None:
         self._task, self._lineage, self._codec, self._take = task, lineage, codec, take
@@ -186,7 +188,7 @@ class Arriving:
 
 
 class Ends:
-    """Finds out which parts of a job have ended, so that those behind their topics can, too."""
+    """Finds out which parts of a job have ended, so that the parts that read their topics can end too."""
 
     def __init__(self, nodes: Iterable[Node]) -> None:
         self._sources = {node.uid: node.source for node in nodes if isinstance(node.source, TopicSource)}
@@ -194,9 +196,9 @@ class Ends:
         self._job = ""
 
     def __call__(self, description: job.JobDescription) -> bool:
-        """Takes the job. True: a part of it is about to end."""
+        """Examines the job's description. Returns True if a part of the job is about to end."""
         soon = False
-        if self._job != description.summary.job_id:  # what ended was an earlier generation
+        if self._job != description.summary.job_id:  # the parts that ended belonged to an earlier generation
             self._job = description.summary.job_id
             for source in self._sources.values():
                 source.ended = False
@@ -211,7 +213,7 @@ class Ends:
 
 
 def _before(node: Node, found: set[str]) -> set[str]:
-    """The uids of an operator and of all whose output comes to it."""
+    """Returns the uids of an operator and of all operators upstream."""
     if node.uid not in found:
         found.add(node.uid)
         for given in node.inputs:
@@ -220,8 +222,9 @@ def _before(node: Node, found: set[str]) -> set[str]:
 
 
 def strategies(nodes: Iterable[Node], interval_ms: int) -> dict[str, WatermarkStrategy]:
-    """How the sources of a job tell the time. A topic has the time of what writes it. A cluster before version 7 takes
-    timestamps: records are as far out of order as before the topic, and by what several writers put there with one checkpoint."""
+    """Returns the watermark strategies of a job's sources. A topic between two parts takes its time from its writer. A cluster
+    before version 7 uses timestamps instead. Records are then as far out of order as before the topic, plus the disorder that
+    several writers add within one checkpoint."""
     nodes = list(nodes)
     found = {node.uid: node.watermarks or WatermarkStrategy() for node in nodes if node.source is not None}
     for node in nodes:
@@ -235,7 +238,9 @@ def strategies(nodes: Iterable[Node], interval_ms: int) -> dict[str, WatermarkSt
 
 
 def align(nodes: Iterable[Node], parallelism: int) -> None:
-    """A topic is written with the parallelism of what comes before it, and read with that of the operator that follows."""
+    """Sets the parallelism around a topic. It is written with the parallelism of the previous operator, and read with that of the
+    next.
+    """
     for node in nodes:
         if isinstance(node.sink, ThroughSink):
             node.parallelism = node.inputs[0].node.parallelism
@@ -245,7 +250,7 @@ def align(nodes: Iterable[Node], parallelism: int) -> None:
 
 
 def check_topics(nodes: Iterable[Node], operators: Iterable[job.Operator]) -> None:
-    """Refuses topics between two parts of the job that something else of it reads or writes."""
+    """Rejects a topic between two parts of the job if another operator of the job reads or writes it."""
     found = {operator.uid: operator for operator in operators}
     for node in nodes:
         if not isinstance(sink := node.sink, ThroughSink):

@@ -1,4 +1,4 @@
-"""The topic between two parts of a job, on the side that reads it."""
+"""The reading side of a topic between two parts of a job."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from .poller import Batch
 from .recorderrors import CONNECTION
 
 COMPRESSION = "compression.type"
-STEPS = 16  # positions that are remembered until their records may go
+STEPS = 16  # positions remembered until their records may be deleted
 ID_TRIES = 20
 REFUSED = (KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.CLUSTER_AUTHORIZATION_FAILED)
 WRONG = (
@@ -37,13 +37,14 @@ WRONG = (
 class KafkaTopic:
     """A topic for `through`. Nothing else may write to it.
 
-    `properties` are those of a KafkaSource. In the mode EXACTLY_ONCE the nodes write to it: they take from these how to connect,
-    and `publisher_properties` are over them, with passwords as for a KafkaSink that is EXACTLY_ONCE.
+    `properties` are those of a KafkaSource. In the mode EXACTLY_ONCE the nodes write to the topic, and take their connection
+    settings from the same properties. `publisher_properties` override them. Write passwords there as for an EXACTLY_ONCE
+    KafkaSink.
 
-    The topic has to exist, unless it is `managed`: then the job creates it, with as many `partitions`, or with four for each
-    subtask behind it. Records stay until they have been read, and for `retention_ms` more: for as long a savepoint can be
-    restored, and a copy of the job can be behind. The cluster deletes the topic with the state of the job, unless the job is
-    AT_LEAST_ONCE, or a savepoint of it may need the topic. If the topic existed before the job, neither the topic nor its
+    The topic must exist, unless it is `managed`. The job then creates it with the given number of `partitions`, or with four for
+    each subtask that reads it. Records stay for `retention_ms` after they have been read. A savepoint can be that old, and a copy
+    of the job can lag that far, without missing records. The cluster deletes the topic with the job's state, unless the job is
+    AT_LEAST_ONCE or one of its savepoints may need the topic. If the topic existed before the job, neither the topic nor its
     records are ever deleted."""
 
     def __init__(
@@ -57,7 +58,9 @@ class KafkaTopic:
         return TopicSource(self, {name: value for name, value in self._properties.items() if name != COMPRESSION})
 
     def sink(self, guarantee: DeliveryGuarantee) -> KafkaSink:
-        """A key always goes to one partition, whatever the job was told before."""
+        """Returns the sink for the topic. A key always goes to the same partition, whatever partitioner the job was configured
+        with.
+        """
         given = {name: value for name, value in self._properties.items() if name.startswith(CONNECTION) or name == COMPRESSION}
         if guarantee is DeliveryGuarantee.EXACTLY_ONCE:
             given |= self._published
@@ -67,7 +70,7 @@ class KafkaTopic:
 
 
 class TopicSource(KafkaSource):
-    """Ends where its topic does, once everything is published that will ever be."""
+    """A source that stops at the end of its topic, once all of the topic's records have been published."""
 
     ended = False
     parallelism = 1
@@ -75,11 +78,11 @@ class TopicSource(KafkaSource):
     def __init__(self, topic: KafkaTopic, properties: Mapping[str, Any]) -> None:
         super().__init__(topic.name, properties, starting_offsets=KafkaOffsetsInitializer.earliest())
         self.topic = topic
-        self.created_id = b""  # of the topic, if this process created it
-        self.recorded_ids: Collection[bytes] | None = None  # of the topics that the job created, once the cluster has told
+        self.created_id = b""  # the id of the topic, if this process created it
+        self.recorded_ids: Collection[bytes] | None = None  # the ids of the topics that the job created, once reported
 
     def discover(self, ask: pb.DiscoverSplits, stopped: threading.Event) -> list[pb.Split] | None:
-        if not ask.request_id:  # else it is only asked again
+        if not ask.request_id:  # otherwise this is only a repeated request
             try:
                 with closing(TopicClient(self, stopped, ask.operator_uid)) as client:
                     client.prepare(self)
@@ -100,10 +103,10 @@ class TopicSource(KafkaSource):
 
 
 class TopicClient(Client):
-    """Looks after a topic."""
+    """Creates, checks and trims a topic."""
 
     def prepare(self, source: TopicSource) -> None:
-        """Creates the topic if that is the job's affair, and looks whether it can be between two parts of a job."""
+        """Creates the topic if the job manages it, and checks that it is suitable as a topic between two parts of a job."""
         topic, parallelism = source.topic, source.parallelism
         created = topic.managed and self.ask(self._create, topic, topic.partitions or 4 * parallelism)
         (found,) = self.look_at([topic.name]).values()
@@ -111,7 +114,7 @@ class TopicClient(Client):
             source.created_id = found.id or self._wait_for_id(topic.name)  # librdkafka drops the id that CreateTopics returned
         if found.partitions < parallelism:
             self.log.warning(
-                "the topic %s between two parts of the job has %d partitions, and %d subtasks read it: some of these have "
+                "the topic %s between two parts of the job has %d partitions, but %d subtasks read it, so some subtasks have "
                 "nothing to do", topic.name, found.partitions, parallelism,
             )
         self._check_config(topic.name)
@@ -126,7 +129,7 @@ class TopicClient(Client):
         except KafkaException as error:
             code = error.args[0].code()
             if code in REFUSED:
-                rights = "give it the right Create for the topic, or create the topic"
+                rights = "grant it the permission Create on the topic, or create the topic yourself"
                 raise Failure(f"the program may not create the topic {topic.name!r}: {rights}") from None
             if code in WRONG:
                 raise Failure(f"create the topic {topic.name!r}: {error.args[0].str()}") from None
@@ -135,7 +138,7 @@ class TopicClient(Client):
             return False
 
     def _wait_for_id(self, name: str) -> bytes:
-        """The id of a topic so new that not all brokers know it yet; empty where Kafka tells none."""
+        """Returns the id of a topic that is so new that not all brokers know it yet. The id is empty if Kafka reports none."""
         for _ in range(ID_TRIES):
             time.sleep(0.1)
             if found := self._ids([name]).get(name):
@@ -143,7 +146,9 @@ class TopicClient(Client):
         return b""
 
     def _check_config(self, name: str) -> None:
-        """Refuses a topic that loses records silently. A program that may not look at the configuration is not told."""
+        """Rejects a topic whose configuration loses records silently. The check is skipped if the program may not read the
+        configuration.
+        """
         try:
             (config,) = self.results(self._admin.describe_configs([ConfigResource(ConfigResource.Type.TOPIC, name)])).values()
         except KafkaException as error:
@@ -152,22 +157,25 @@ class TopicClient(Client):
         policy = config["cleanup.policy"].value
         if "compact" in policy:
             raise Failure(
-                f"the topic {name!r} is compacted (cleanup.policy={policy}): of each key only the newest record would get to the "
-                "part of the job behind it; set cleanup.policy=delete"
+                f"the topic {name!r} is compacted (cleanup.policy={policy}): only the newest record of each key would reach the "
+                "next part of the job; set cleanup.policy=delete"
             )
         if (retention := config["retention.ms"].value) != "-1":
             self.log.warning(
-                "Kafka deletes records of the topic %s between two parts of the job by the time of their events, read or not "
+                "Kafka deletes records from the topic %s between two parts of the job by their event time, "
+                "even if they are unread "
                 "(retention.ms=%s); retention.ms=-1 keeps them", name, retention,
             )
 
     def delete(self, positions: list[job.Position]) -> None:
-        """Deletes the records before positions of one topic, without waiting. What cannot be deleted now is the next time."""
+        """Deletes the records before the given positions of one topic, without waiting. If the deletion fails, the next call
+        covers it.
+        """
         name, read_id = positions[0].topic, positions[0].topic_id
         before = [TopicPartition(name, p.partition, p.next_offset) for p in positions if p.next_offset > 0]
 
         def delete_if_same(described: Any) -> None:
-            # Kafka deletes records by the name of their topic, which may have passed to another one since they were read.
+            # Kafka deletes records by topic name, and that name may belong to a different topic by now.
             with self._using:
                 if not self._closed and described.exception() is None and topic_id(described.result()) == read_id:
                     for future in self._admin.delete_records(before).values():
@@ -178,11 +186,13 @@ class TopicClient(Client):
 
     def _refused(self, error: BaseException | None) -> None:
         if isinstance(error, KafkaException) and error.args[0].code() in REFUSED:
-            self.log.warning("records of %s that were read stay: the program needs the right Delete for it", self.where)
+            self.log.warning(
+                "cannot delete the records that were read from %s: the program needs the permission Delete on it", self.where
+            )
 
 
 class TopicReader(Reader):
-    """Reads the topic to its end, and lets go what was read."""
+    """Reads the topic to its end, and deletes the records that were read."""
 
     def __init__(self, source: TopicSource, client: TopicClient, splits: list[pb.Split], commits: bool, accept_gap: bool) -> None:
         self._source, self._looks_after, self._at_end = source, client, False

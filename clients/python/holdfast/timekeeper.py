@@ -1,7 +1,7 @@
-"""Time in a chain: how far it has come, and the timers of its operators (docs/protocol.md, 15).
+"""Time in a chain: its watermark, and the timers of its operators (docs/protocol.md, 15).
 
-Nodes have the timers. Here are those that changed and are not known to be stored, and those that are due and not fired. While the
-working copy has all keys, it has all timers too."""
+The nodes store the timers. This module holds only the changes that are not known to be stored, and the due timers that have not
+fired. While the working copy has all keys, it also has all timers."""
 
 from __future__ import annotations
 
@@ -21,27 +21,27 @@ from .totals import moment
 from .units import fatal
 from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, WorkingCopy
 
-PAGE = 4096  # timers that are asked for at a time, with the state of their keys
+PAGE = 4096  # timers that are fetched at a time, with the state of their keys
 SWEPT = 256  # timers that are taken out together; an event interrupts them, and the rest is put back
-MERGED = 16  # sorted timers for each one in the heap, up to which sorting both together is cheaper than using the heap
-TRIM_FROM = 10_000  # changes that are remembered before it is looked which of them are stored
+MERGED = 16  # up to this many sorted timers per heap item, sorting beats the heap
+TRIM_FROM = 10_000  # changes that are remembered before the stored ones are dropped
 LONGEST_NAME = 200  # characters
 MOST_AT_END = 1000  # event timers that the timers of one key may set once time has ended
 NEVER = END_OF_TIME + 1
-SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # types of keys, as nodes and as timers know them
+SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # types of keys, as nodes and as timers name them
 Item = Any
-"""A timer in its place: its key, or in a co-partitioned subtask that and its key group."""
+"""Identifies a timer: its key or, in a co-partitioned subtask, its key and its key group."""
 
 
 class Due(NamedTuple):
-    """What a node says is due."""
+    """The due timers that a node has returned."""
 
     timers: list[bytes]
-    groups: list[int]  # of a co-partitioned subtask, the key group of each
-    next: int | None  # the time of the first one that is not among them
+    groups: list[int]  # in a co-partitioned subtask, the key group of each timer
+    next: int | None  # the time of the first timer that is not included
 
     def through(self, until: int) -> Due:
-        """Leaves out those that are later than a time."""
+        """Returns only the timers up to a time."""
         count = bisect_left(self.timers, True, key=lambda timer: read_timer(timer)[0] > until)
         if count == len(self.timers):
             return self
@@ -49,17 +49,17 @@ class Due(NamedTuple):
 
 
 Ask = Callable[[Table, "int | None", bytes], Due]
-"""Asks for the timers of a state up to a time, None for the clock of the node, behind one of them."""
+"""Requests the timers of a state up to a time, or up to the node's clock if that is None, starting after a given timer."""
 Sweep = Callable[[int, list[Entry]], "tuple[int, dict[int, list[Any]]]"]
-"""Takes the event timers of one moment, by the entries of their keys, in their order. It stops after one if the attempt has an
-event. Returns how many it has taken, which may be none, and the keys that need another timer, by its time."""
+"""Handles the event timers of one moment, given the entries of their keys in order. It stops after a timer if the attempt has an
+event. Returns how many it has handled, which may be none, and the keys that need another timer, by that timer's time."""
 
 
 class Group(NamedTuple):
-    """Timers of one time that are set and not in the table. The node never hears of those that fire before a flush."""
+    """Timers of one time that are set but not in the table yet. The node never hears of those that fire before a flush."""
 
     timestamp: int
-    keys: list[Any]  # as the working copy has them; some may be there twice, or have this timer already
+    keys: list[Any]  # in the working copy's form; may repeat, or already have this timer
     items: Callable[[int, list[Any]], list[bytes]]  # makes their timers
 
 
@@ -73,26 +73,26 @@ class TimerValues(Values):
 
 
 class Timers:
-    """Those of one operator and domain."""
+    """The timers of one operator and domain."""
 
     def __init__(self, domain: Any, name: str, state_id: int, copy: WorkingCopy) -> None:
         self.domain, self.table = domain, Table(name, state_id, TimerValues(BYTES), Keys(), copy)
         copy.tables.append(self.table)
-        self.next = BEGIN_OF_TIME  # nothing that only the node knows is due before
-        self._until = BEGIN_OF_TIME - 1  # all up to here were asked for
-        self._ahead: dict[int, list[Item]] = {}  # later ones by their times, some of which are on their way to the node
+        self.next = BEGIN_OF_TIME  # no timer that only the node knows is due before this
+        self._until = BEGIN_OF_TIME - 1  # all timers up to this time were requested
+        self._ahead: dict[int, list[Item]] = {}  # later timers by time, some of which are being flushed
         self._times: list[int] = []  # a heap of those times
         self._trim_at = TRIM_FROM
-        self._complete = domain is not TimeDomain.PROCESSING_TIME  # none was forgotten, and the node's clock does not matter
+        self._complete = domain is not TimeDomain.PROCESSING_TIME  # no timer was forgotten, and the node's clock does not matter
         self._due: set[Item] = set()
-        self._order: list[Item] = []  # a heap; what is not in the set any more does not count
+        self._order: list[Item] = []  # a heap; items that have left the set are ignored
         self._sorted: list[Item] = []  # the same for timers that became due together, the earliest one last
-        self._limit: Item | None = None  # the last one that may fire before the node is asked for more
-        self.groups: dict[Item, Group] = {}  # each by an item that stands for it, ahead of the other timers of its time
+        self._limit: Item | None = None  # the last timer that may fire before more are requested
+        self.groups: dict[Item, Group] = {}  # keyed by an item that sorts before the other timers of its time
         copy.before_take.append(self._write)
 
     def set(self, item: Item, timestamp: int) -> bool:
-        """Sets a timer; true if it is due already."""
+        """Sets a timer. Returns True if it is already due."""
         if not self._put(item, b""):
             return False  # it is set
         if timestamp > self._until:
@@ -120,12 +120,12 @@ class Timers:
         return timestamp <= self._until
 
     def _write(self) -> None:
-        """Notes for the node what `set_all` has kept from it."""
+        """Records the timers that `set_all` has held back, so that they are flushed to the node."""
         for head in sorted(self.groups):
             self.dissolve(head)
 
     def dissolve(self, head: Item) -> None:
-        """Makes ordinary timers of what is left of a group."""
+        """Turns the rest of a group into ordinary timers."""
         timestamp, keys, items = self.groups.pop(head)
         self._due.discard(head)
         new = [entry for entry in self._entries(sorted(items(timestamp, list(dict.fromkeys(keys))))) if entry.value is None]
@@ -133,7 +133,7 @@ class Timers:
         self._schedule([entry.key for entry in new], timestamp)
 
     def knows_all(self, timestamp: int) -> bool:
-        """Reports whether the node has named all its timers of a time that `due` has come to."""
+        """Reports whether the node has returned all its timers for a time that `due` has reached."""
         return self._limit is None or self._limit > behind(timestamp)
 
     def _entries(self, items: list[bytes]) -> list[Entry]:
@@ -149,7 +149,7 @@ class Timers:
         return self._ahead[timestamp]
 
     def take_others(self, timestamp: int) -> list[bytes]:
-        """Takes out the further timers of the time that `due` has come to, at most SWEPT of them."""
+        """Removes and returns further timers of the time that `due` has reached, at most SWEPT of them."""
         last, order, together = behind(timestamp), self._order, self._sorted
         last = last if self._limit is None else min(last, self._limit)
         if order and order[0] <= last:
@@ -165,11 +165,11 @@ class Timers:
         return items
 
     def take_all(self, timestamp: int) -> list[bytes]:
-        """Takes out all further timers of the time that `due` has come to."""
+        """Removes and returns all further timers of the time that `due` has reached."""
         return list(self._take(behind(timestamp)))
 
     def take_back(self, items: list[Item]) -> None:
-        """Lets timers be due that were taken out, and have not fired."""
+        """Puts back timers that were removed but have not fired, so that they are due again."""
         self._due.update(items)
         for item in items:
             heapq.heappush(self._order, item)
@@ -188,11 +188,11 @@ class Timers:
                 self.table.undo.steps.append((self._back, (item,)))
 
     def waiting(self) -> bool:
-        """Whether any is due that has not fired."""
+        """Reports whether any due timer has not fired yet."""
         return bool(self._due)
 
     def _put(self, item: Item, value: bytes | None) -> bool:
-        """Notes a change for the node; false if it is known to be as it was."""
+        """Records a change for the node. Returns False if the timer is known to be unchanged."""
         table, key = self.table, item if type(item) is bytes else item[::-1]
         if (entry := table.entries.get(key)) is None:
             entry = table.entries[key] = Entry(key, None)
@@ -223,7 +223,9 @@ class Timers:
         self._sorted.sort(reverse=True)
 
     def due(self, until: int, ask: Ask, turn: Callable[[list[Item]], None]) -> Iterator[Item]:
-        """Takes out those up to a time in their order, also those that are set meanwhile. `turn` is called with each page."""
+        """Yields and removes the timers up to a time in order, including those that are set meanwhile. `turn` is called with each
+        page.
+        """
         after, more, by_clock = b"", self.next <= until, self.domain is TimeDomain.PROCESSING_TIME
         if more:
             more = not (self._complete and self.table.copy.has_all_keys())
@@ -233,7 +235,7 @@ class Timers:
             stored = self.table.acknowledged
             page = ask(self.table, None if by_clock else until, after)
             if by_clock:
-                page = page.through(until)  # the node's clock has moved on, but timers that are set here meanwhile come first
+                page = page.through(until)  # the node's clock has advanced, but timers set here meanwhile come first
             items = list(zip(page.timers, page.groups)) if page.groups else page.timers
             new = [item for item in items if item not in self._due and not self._leaving(item, stored)]
             self._all_back(new)
@@ -249,7 +251,9 @@ class Timers:
         yield from self._take(None)
 
     def _begin(self, until: int, stored: int) -> None:
-        """Lets the timers up to this time be due that were set after the generation `stored`. The node names the others."""
+        """Makes the timers due that are set up to this time and were set after the generation `stored`. The node returns the
+        others.
+        """
         times, passed = self._times, []
         while times and times[0] <= until:
             passed += self._ahead.pop(heapq.heappop(times))
@@ -261,7 +265,7 @@ class Timers:
         self.next = self._times[0] if self._times else NEVER
 
     def _trim(self) -> None:
-        """Forgets what the node has. While all timers are known here, those that are set stay."""
+        """Forgets the changes that the node has stored. While all timers are known here, the timers that are set are kept."""
         table = self.table
         self._complete &= table.copy.has_all_keys()
         for entry in [entry for entry in table.entries.values() if entry.generation <= table.acknowledged]:
@@ -276,7 +280,7 @@ class Timers:
         self._trim_at = max(TRIM_FROM, 2 * len(table.entries))
 
     def _leaving(self, item: Item, stored: int) -> Entry | None:
-        """What has changed of a timer since the generation that the node has."""
+        """Returns a timer's change since the generation that the node has stored."""
         entry = self.table.entries.get(item if type(item) is bytes else item[::-1])
         return entry if entry is not None and entry.generation > stored else None
 
@@ -293,27 +297,27 @@ class Timers:
 
 
 class OperatorTime:
-    """What the function of an operator sees of time, and its timers."""
+    """The watermark and the timers of one operator, as its function sees them."""
 
     def __init__(self, operator: Any, task: Any) -> None:
         self._operator, self._task = operator, task
         self.timers: dict[Any, Timers] = {}  # by TimeDomain, and DATA_TIME
-        self.reached = self.data_time = BEGIN_OF_TIME  # of an operator with timers: the times whose timers fire or have fired
-        self.fired_through = BEGIN_OF_TIME  # the latest event timer that the end of time has fired
+        self.reached = self.data_time = BEGIN_OF_TIME  # the times up to which timers are firing or have fired
+        self.fired_through = BEGIN_OF_TIME  # the latest event timer that the final watermark has fired
         self.passed = BEGIN_OF_TIME  # the data time whose timers have all fired
-        self.final_through = BEGIN_OF_TIME  # data time, but not while that catches up: new results must not overtake held ones
-        self._lag = 0  # by how much its data time is behind that of the subtask, because results upstream may still change
+        self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so new results overtake no held ones
+        self._lag = 0  # how far its data time trails the subtask's, as upstream results may change
         self._ends_with_watermark = False
         self.loading = False  # it waits for its table, and none of its timers fires
-        self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the key in hand
+        self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the current key
         self.sweep: Sweep | None = None  # fires many event timers at once
         self.waiting: Any = None  # the Waiting of a user's function with event timers
         self._builtin = False
-        self._key_type: str | None = None  # as the timers name it, once one was set
+        self._key_type: str | None = None  # the key type as timers name it, once a timer was set
         self._set_at_end: dict[Any, int] = {}  # by the keys
 
     def serve(self, function: Any, data_timers: int | None) -> None:
-        """Makes this the time of a window or a join, with the id of its state $data-time if the job has one."""
+        """Sets this object up for a window or a join, with the id of its state $data-time if the job has one."""
         self._builtin, self.loading = True, function.waits_for_tables
         if data_timers is not None:
             self.timers[DATA_TIME] = Timers(DATA_TIME, DATA_TIME, data_timers, self._task.copy)
@@ -321,7 +325,7 @@ class OperatorTime:
             self._ends_with_watermark = function.ends_with_watermark
 
     def move_data_time(self, watermark: int, data_time: int | None, lagged: bool) -> None:
-        """Takes the times of the subtask. `lagged` says that the operator's data time was behind its watermark."""
+        """Adopts the times of the subtask. `lagged` says that the operator's data time was behind its watermark."""
         if data_time is None or DATA_TIME not in self.timers or self._ends_with_watermark and watermark == END_OF_TIME:
             data_time = watermark
         data_time = min(data_time, watermark)
@@ -350,26 +354,26 @@ class OperatorTime:
             self.waiting.add_timer(timestamp, name)
 
     def note_clock_stamp(self, timestamp: int) -> None:
-        """Takes the time of a processing-time timer whose output goes to a window or a join of event time."""
+        """Warns that the time of a processing-time timer becomes the event time for a downstream window or join."""
         tally = self._task.totals.of(self._operator.uid)
         if "clock-as-event-time" not in tally.notices:
             tally.notice("clock-as-event-time", (
                 f"a processing-time timer has emitted a value with the clock's time, {moment(timestamp)}. Windows and joins "
-                "after it take that for the value's event time, not the time of any record. Use an event-time timer instead"
+                "after it treat that as the value's event time, not the time of any record. Use an event-time timer instead"
             ))
 
     def set_release_timer(self, timestamp: int, name: str) -> None:
-        """Sets the timer with which records stop waiting. It is none of the function's."""
+        """Sets the internal timer that releases waiting records. The function never sees it."""
         self.timers[EVENT_TIME].set(self._item(timestamp, name), timestamp)
         if not self._task.strict:
             self._task.time.overdue()
 
     def set_pending_timer(self, key: Any, name: str) -> None:
-        """Sets a timer for the end of the batch, without a current key. The key is as the working copy has it."""
+        """Sets a timer for the end of the batch, without a current key. The key is in the working copy's form."""
         self.timers[DATA_TIME].set(self._item(PENDING, name, held=key), PENDING)
 
     def set_timers(self, timestamp: int, keys: list[Any]) -> None:
-        """Sets an event timer of a window for each of some keys, which are as the working copy has them."""
+        """Sets a window's event timer for each of the keys, which are in the working copy's form."""
         timers, operator = self.timers[EVENT_TIME], self._operator
         if self._task.undo is None and not self._task.copy.co_partitioned and not timers.is_due(timestamp):
             return timers.set_all(Group(timestamp, keys, self.items))
@@ -378,7 +382,7 @@ class OperatorTime:
             self.set_timer(EVENT_TIME, timestamp, "")
 
     def items(self, timestamp: int, keys: list[Any]) -> list[bytes]:
-        """Returns the timers without a name that some keys have at a time."""
+        """Returns the unnamed timers of some keys at a time."""
         return timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type())
 
     def _type(self) -> str:
@@ -392,7 +396,8 @@ class OperatorTime:
         return self._key_type
 
     def _may_set_at_end(self) -> bool:
-        """Counts a timer that is set after the end of time, when each fires at once and so may set the next one for ever."""
+        """Counts a timer that is set after the final watermark. Such timers fire immediately, so they could set new ones forever.
+        """
         if self.watermark() < END_OF_TIME:  # records still wait
             return True
         key = self._operator.held_key()
@@ -419,10 +424,12 @@ class OperatorTime:
             return self.timers[domain]
         except KeyError:
             uid, what = self._operator.uid, domain.name.lower().replace("_", " ")
-            raise StateError(f"operator {uid!r} has no timers of {what}: its function needs on_timer, and keys") from None
+            raise StateError(
+                f"operator {uid!r} has no timers of {what}: its function needs on_timer and a keyed stream"
+            ) from None
 
     def _item(self, timestamp: int, name: str, former: bool = False, held: Any = None) -> Item:
-        """Returns a timer of the current key, or of one as it is `held`."""
+        """Returns a timer of the current key, or of the key `held`."""
         operator, keys = self._operator, self._operator.keys
         if held is None:
             if operator.keyless:
@@ -446,39 +453,41 @@ def timer_unit(operator: Any, timestamp: int, domain: Any, name: str) -> Unit:
 
 
 class Timekeeper:
-    """How far time has come for a chain, and what fires its timers: one operator after the other, between two records."""
+    """Holds the watermark of a chain and fires its timers, operator by operator, between two records."""
 
     def __init__(self, task: Any, ask: Ask) -> None:
         self._task, self._ask = task, ask
-        self.watermark = BEGIN_OF_TIME  # the newest whose timers have fired
+        self.watermark = BEGIN_OF_TIME  # the newest watermark whose timers have fired
         self.pause: Callable[[bool], None] = lambda _: None
-        """Is called between two timers if there are events, as a cut may be made there, and with True before many of them."""
+        """Called between two timers if there are events, since a cut may be made there. It is called with True before many
+        timers.
+        """
         self.events: Any = ()  # of the attempt
-        self.notice: Callable[[], None] = lambda: None  # is called when one is due before the next record
-        self.near_limit = False  # a window holds too much only for revisions
-        self.has_room = True  # for further provisional values, as the node says
+        self.notice: Callable[[], None] = lambda: None  # called when a timer is due before the next record
+        self.near_limit = False  # a window holds too much state only for revisions
+        self.has_room = True  # whether the node has room for more provisional values
         self._operators: list[Any] = []  # in the order of the chain
         self._overdue = self.fired = False
-        self._in_turn = 0  # timers that have fired since the last pause before many
+        self._in_turn = 0  # timers that have fired since the last pause
 
     def add(self, operator: Any) -> None:
-        """Takes an operator with timers, once those behind it are there."""
+        """Adds an operator with timers, after the operators downstream of it have been added."""
         if operator not in self._operators:
             self._operators.insert(0, operator)
 
     def overdue(self) -> None:
-        """A timer was set for a time that is over."""
+        """Notes that a timer was set for a past time."""
         if not self._overdue:
             self._overdue = True
             self.notice()
 
     def next(self) -> int:
-        """The time by the clock before which nothing is due; the end of time if there are no timers."""
+        """Returns the earliest clock time at which a timer may be due, or the end of time if there are no timers."""
         return min((timers.next for _, timers in self._of(TimeDomain.PROCESSING_TIME)), default=NEVER)
 
     def advance(self, watermark: int, data_time: int | None = None, tables_loading: bool = False) -> None:
-        """Event time has come this far. Each operator emits its pending revisions, takes the new times, and fires its timers.
-        `data_time` is how far the records alone have moved time, if that is less."""
+        """Advances the watermark. Each operator emits its pending revisions, adopts the new times, and fires its timers.
+        `data_time` is how far the records alone have advanced time, if that is less."""
         task = self._task
         for operator in self._operators:
             time = operator.time
@@ -502,7 +511,8 @@ class Timekeeper:
         self.watermark = max(self.watermark, watermark)
 
     def ended_through(self) -> int | None:
-        """Returns the latest timer that the end of time has fired in a window or a join; None if it has reached none."""
+        """Returns the time of the latest window or join timer that the final watermark has fired, or None if it has reached none.
+        """
         times = [operator.time for operator, _ in self._of(DATA_TIME)]
         return max((time.fired_through for time in times if time.reached == END_OF_TIME), default=None)
 
@@ -516,8 +526,8 @@ class Timekeeper:
             self._fire(operator, timers, PENDING)
 
     def stored_timers(self, operator: Any, domain: Any) -> Iterator[tuple[int, str, Any]]:
-        """Yields the time, the name and the key of each timer that the node has of an operator. It may be in the middle of a
-        record."""
+        """Yields the time, the name and the key of each timer that the node stores for an operator. It may be called in the
+        middle of a record."""
         timers, after = operator.time.timers.get(domain), b""
         while timers is not None and not self._task.copy.has_all_keys():
             page = self._task.ask_in_record(timers.table, END_OF_TIME, after)
@@ -528,7 +538,7 @@ class Timekeeper:
             after = page.timers[-1]
 
     def tick(self) -> None:
-        """Fires what is due by the clock, or was set for a time that is over."""
+        """Fires the due processing-time timers, and the timers that were set for a past time."""
         if self._overdue:
             self._overdue = False
             for operator, timers in self._of(TimeDomain.PROCESSING_TIME) if self._task.strict else self._of(*TimeDomain):
@@ -543,7 +553,7 @@ class Timekeeper:
             self.revise()
 
     def _of(self, *domains: Any) -> list[tuple[Any, Timers]]:
-        """The timers of the chain from its begin to its end."""
+        """Returns the timers of all operators, in the order of the chain."""
         return [
             (operator, operator.time.timers[domain]) for operator in self._operators for domain in domains
             if domain in operator.time.timers
@@ -576,7 +586,7 @@ class Timekeeper:
             timer = timestamp, name, held = known.get(item) or self._read(operator, item)
             if ending and timestamp > operator.time.fired_through:
                 operator.time.fired_through = timestamp
-            if timer == last[0] and item > last[1]:  # the same one with the type of its key, which another program has set
+            if timer == last[0] and item > last[1]:  # the same timer with its key type, as another program has set it
                 timers.delete(item)
                 continue
             self._between()
@@ -612,7 +622,7 @@ class Timekeeper:
             self.pause(False)
 
     def _fire_group(self, operator: Any, timers: Timers, head: Item, known: dict[Item, tuple[int, str, Any]]) -> None:
-        """Fires a group together with the other timers of its time, and leaves in it those that have to fire one by one."""
+        """Fires a group together with the other timers of its time. The timers that have to fire one by one stay in the group."""
         (timestamp, keys, _), task = timers.groups[head], self._task
         if not timers.knows_all(timestamp):
             return
@@ -620,7 +630,7 @@ class Timekeeper:
         others = [known.get(item) or self._read(operator, item) for item in items]
         if any(name for _, name, _ in others):
             return timers.take_back(items)
-        timers.delete_all(items)  # a flush sets those again that have not fired
+        timers.delete_all(items)  # a flush sets the unfired ones again
         keys[:] = in_timer_order(keys + [key for _, _, key in others], operator.keys.codec.encode)[::-1]
         while keys:
             self._between()
@@ -645,7 +655,7 @@ class Timekeeper:
         return ((timestamp, "", keys[done - 1]), items[done - 1]) if done else None
 
     def _sweep_keys(self, operator: Any, timers: Timers, timestamp: int, keys: Sequence[Any]) -> int:
-        """Lets the operator take the timers of some keys, and sets the next ones. Returns how many it has taken."""
+        """Has the operator handle the timers of some keys, and sets their next timers. Returns how many it has handled."""
         (table,) = operator.tables
         if not all(entries := table.find(keys)):
             self._fetch(operator, set(keys))
@@ -657,13 +667,13 @@ class Timekeeper:
         return done
 
     def _fetch(self, operator: Any, keys: set[Any]) -> None:
-        """Gets the state of many keys at a time."""
+        """Fetches the state of many keys at a time."""
         missing = [(table, keys.difference(table.entries)) for table in operator.tables]
         if any(wanted for _, wanted in missing):
             self._task.fetch([(table, wanted) for table, wanted in missing if wanted])
 
     def _read(self, operator: Any, item: Item) -> tuple[int, str, Any]:
-        """The time and the name of a timer, and its key as the working copy has it."""
+        """Returns the time and the name of a timer, and its key in the working copy's form."""
         keys, (timestamp, key, name, type_) = operator.keys, read_timer(item if type(item) is bytes else item[0])
         if keys.known_type is None and key != NULL:
             keys.begin(type_of(type_ or SCALAR.get(keys.stored, "")))

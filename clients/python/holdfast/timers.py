@@ -13,18 +13,18 @@ from .watermarks import MILLISECOND, millis
 BEGIN_OF_TIME, END_OF_TIME = -(1 << 63), (1 << 63) - 1
 """The watermark before the first record is read, and after the last one."""
 PENDING = BEGIN_OF_TIME + 1
-"""The time of timers that wait for an event and not for a time: the end of a batch, or that a table has been read."""
+"""The time of timers that wait for an event instead of a time: the end of a batch, or the end of reading a table."""
 DATA_TIME = "$data-time"
-"""The state, and the domain, of the timers with which windows and joins give up their content (docs/time.md)."""
+"""The state, and the domain, of the timers with which windows and joins discard their content (docs/time.md)."""
 
 
 class TimeDomain(enum.Enum):
-    """By which time a timer fires."""
+    """The clock that a timer follows."""
 
     EVENT_TIME = 0
     PROCESSING_TIME = 1
 
-    __hash__ = object.__hash__  # that of Enum is written in Python, and each timer is found by its domain
+    __hash__ = object.__hash__  # Enum's hash is slow Python code, and each timer is looked up by domain
 
 
 EVENT_TIME = TimeDomain.EVENT_TIME  # for code that runs for each timer: a member of an enum is slow to look up
@@ -32,26 +32,26 @@ BOTH = (TimeDomain.EVENT_TIME, TimeDomain.PROCESSING_TIME)
 
 
 class Time(Protocol):
-    """What a function sees of time. An attempt has one for each operator, and a test without a cluster its own."""
+    """A function's view of time. An attempt has one for each operator, and a test without a cluster has its own."""
 
     def timestamp(self) -> int | None:
-        """The time of the current record, or of the timer that fires; None if it has none."""
+        """Returns the timestamp of the current record or timer, or None if it has none."""
 
     def watermark(self) -> int:
-        """How far event time has come."""
+        """Returns the current watermark."""
 
     def processing_time(self) -> int:
         """The clock."""
 
     def set_timer(self, domain: TimeDomain, timestamp: int, name: str) -> None:
-        """Sets a timer of the current key. It is one, however often it is set."""
+        """Sets a timer for the current key. Setting the same timer again has no effect."""
 
     def delete_timer(self, domain: TimeDomain, timestamp: int, name: str) -> None:
         """Deletes a timer of the current key, if there is one."""
 
 
 class NoTime:
-    """Time while no record is processed, and where a function has no timers."""
+    """The Time that applies while no record is processed, and for a function without timers."""
 
     def timestamp(self) -> int | None:
         return None
@@ -63,7 +63,7 @@ class NoTime:
         return time.time_ns() // 1_000_000
 
     def set_timer(self, domain: TimeDomain, timestamp: int, name: str) -> None:
-        raise StateError("a function has timers if it has a method on_timer, on a stream with keys")
+        raise StateError("timers need a function with an on_timer method, on a stream with keys")
 
     delete_timer = set_timer
 
@@ -71,13 +71,13 @@ class NoTime:
 class TimerService:
     """Sets timers for the key of the current record, and tells the time, in ms since 1970.
 
-    A key has one timer for each time and name. What fires calls `on_timer`."""
+    A key has at most one timer for each time and name. When a timer fires, `on_timer` is called."""
 
     def __init__(self, of: Time) -> None:
         self._time = of
 
     def current_processing_time(self) -> int:
-        """The clock of the nodes."""
+        """Returns the time of the nodes' clock."""
         return self._time.processing_time()
 
     def current_watermark(self) -> int:
@@ -85,12 +85,12 @@ class TimerService:
         return self._time.watermark()
 
     def register_event_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
-        """Fires once the watermark has reached the time. If it has already, the timer fires right after the current record; in
-        strict time with the next watermark."""
+        """Sets a timer that fires once the watermark has reached the time. If it already has, the timer fires right after the
+        current record or, in strict time, with the next watermark."""
         self._time.set_timer(TimeDomain.EVENT_TIME, millis(timestamp), name)
 
     def register_processing_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
-        """Fires once the clock of the nodes has reached the time."""
+        """Sets a timer that fires once the nodes' clock has reached the time."""
         self._time.set_timer(TimeDomain.PROCESSING_TIME, millis(timestamp), name)
 
     def delete_event_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
@@ -113,7 +113,7 @@ class Timer:
             event = self._domain is TimeDomain.EVENT_TIME
             now = self._time.timestamp() if event else self._time.processing_time()
             if now is None:
-                raise StateError(f"timer {self._name!r}: the record has no time from which {at} could count")
+                raise StateError(f"timer {self._name!r}: the record has no timestamp to which {at} could be added")
             timestamp = now + at // MILLISECOND
         else:
             timestamp = millis(at)
@@ -129,5 +129,5 @@ class Timer:
             self._held.clear()
 
     def timestamp(self) -> int | None:
-        """The time for which it is set, in ms since 1970; None if it is not."""
+        """Returns the time for which the timer is set, in ms since 1970, or None if it is not set."""
         return self._held.value()

@@ -16,7 +16,7 @@ Duration = timedelta | int
 """A timedelta, or a number of ms."""
 
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
-EARLIEST, LATEST = -62_135_510_400_000, 253_402_214_400_000  # what datetime has in every zone, about
+EARLIEST, LATEST = -62_135_510_400_000, 253_402_214_400_000  # roughly the range that datetime supports in every zone
 DAY = 86_400_000
 FIRST_MONDAY = 4 * DAY
 MONTHS = {"month": 1, "quarter": 3, "year": 12}
@@ -24,7 +24,7 @@ CYCLE_DAYS, CYCLE_MONTHS = 146_097, 4800  # 400 years, after which the calendar 
 
 
 def milliseconds(what: str, duration: Duration, least: int = 1) -> int:
-    """A duration of the program in ms."""
+    """Converts a duration of the program to ms."""
     if isinstance(duration, timedelta):
         ms, rest = divmod(duration, timedelta(milliseconds=1))
         if rest:
@@ -46,8 +46,8 @@ class _Span(NamedTuple):
 class TimeWindow(_Span):
     """The time from `start` up to, but not including, `end`, in ms since 1970. Windows with the same start and end are equal.
 
-    `is_revision` is true for a result that takes the place of whatever was emitted for this window before: records came after the
-    clock had closed it. For a session, `replaces` has the windows of the results that it takes the place of."""
+    `is_revision` is true for a result that replaces any earlier result of this window, because records arrived after the clock
+    had closed the window. For a session, `replaces` lists the windows whose results it replaces."""
 
     is_revision = False
     replaces = ()  # type: tuple[TimeWindow, ...]
@@ -64,7 +64,7 @@ class TimeWindow(_Span):
         return _utc(self.end).astimezone(self.zone)
 
     def max_timestamp(self) -> int:
-        """The last ms in it, which is the timestamp of its results."""
+        """Returns the last ms of the window, which is the timestamp of its results."""
         return self.end - 1
 
 
@@ -72,25 +72,25 @@ UNCHANGING.add(TimeWindow)
 
 
 class LocalClock:
-    """Slices of time by the clock of a time zone. They begin when it shows a multiple of their size for the first time, so that
-    days have 23, 24 or 25 hours. Where it is set by whole slices they go on as if nothing was: the hour that comes twice is there
-    twice."""
+    """Slices of time that follow the local clock of a time zone. A slice begins when that clock first shows a multiple of the
+    slice's size, so days have 23, 24 or 25 hours. If the UTC offset changes by whole slices, the slices continue as if it had not
+    changed, so the hour that occurs twice has two sets of slices."""
 
     def __init__(self, size: int, offset: int, zone: tzinfo) -> None:
         self._size, self._offset, self._zone = size, offset, zone
 
     def start(self, time: int) -> int:
-        """When the slice begins that a moment belongs to."""
+        """Returns the start of the slice that contains a moment."""
         ahead = _ahead(self._at(time))
         start = time - (time + ahead - self._offset) % self._size
         local = self._at(start)
-        set_back = _ahead(local.replace(fold=0)) - _ahead(local)  # not 0 in an hour that comes again
+        set_back = _ahead(local.replace(fold=0)) - _ahead(local)  # not 0 during a repeated hour
         if (_ahead(local) - ahead) % self._size == 0 == set_back % self._size:
             return start
         return self._first(self._floor(self._shown(time)))
 
     def end(self, start: int) -> int:
-        """When a slice ends, by its start."""
+        """Returns the end of a slice, given its start."""
         end = self.start(start + self._size)
         return end if end > start else self._first(self._floor(self._shown(start)) + self._size)
 
@@ -98,13 +98,13 @@ class LocalClock:
         return shown - (shown - self._offset) % self._size
 
     def _shown(self, time: int) -> int:
-        """The highest time that the clock has shown so far."""
+        """Returns the highest time that the local clock has shown so far."""
         local = self._at(time)
         ahead, before = _ahead(local), _ahead(local.replace(fold=0))
         return time + ahead if ahead == before else self._change(time + ahead - before, time) + before - 1
 
     def _first(self, shown: int) -> int:
-        """The first moment at which the clock shows that or more."""
+        """Returns the first moment at which the local clock shows the given time or a later one."""
         if not EARLIEST < shown < LATEST:
             return shown - _ahead(self._at(shown))
         local = _utc(shown).replace(tzinfo=self._zone)
@@ -112,7 +112,7 @@ class LocalClock:
         return shown - before if before >= after else self._change(shown - after, shown - before)
 
     def _change(self, before: int, after: int) -> int:
-        """The moment between two others at which the clock is set."""
+        """Returns the moment between two others at which the UTC offset changes."""
         new = _ahead(self._at(after))
         while after - before > 1:
             middle = (before + after) // 2
@@ -140,7 +140,7 @@ class LocalCalendar(LocalClock):
         return self._begin(self._month(start) + self._months)
 
     def _month(self, time: int) -> int:
-        """Returns the first month of the slice that has a moment, counted from 1970."""
+        """Returns the first month of the slice that contains a moment, counted from 1970."""
         cycles, days = divmod((self._shown(time) - self._offset) // DAY, CYCLE_DAYS)
         day = EPOCH + timedelta(days=days)
         month = cycles * CYCLE_MONTHS + (day.year - 1970) * 12 + day.month - 1
@@ -157,14 +157,14 @@ def _utc(time: int) -> datetime:
 
 
 def _ahead(local: datetime) -> int:
-    """How far a local clock is ahead of UTC."""
+    """Returns how far a local clock is ahead of UTC."""
     return local.utcoffset() // timedelta(milliseconds=1)  # type: ignore[operator]
 
 
 class TimeWindows:
-    """Windows of one size. Another one begins every `slide` ms. Time is cut into slices, each of which belongs as a whole to some
-    windows: so a record is counted once, however many windows it belongs to. With `months` they follow the calendar, and their
-    size and slide are only bounds."""
+    """Windows of a fixed size that start every `slide` ms. Time is cut into slices, each of which is wholly inside or outside any
+    window. A record is thus added once, however many windows it belongs to. With `months`, the windows follow the calendar, and
+    their size and slide are only bounds."""
 
     def __init__(
         self, size: int, slide: int, offset: int = 0, zone: tzinfo | None = None, event_time: bool = True, months: int = 0
@@ -186,7 +186,7 @@ class TimeWindows:
         )
 
     def slice_of(self, time: int) -> int:
-        """When the slice begins that a moment belongs to."""
+        """Returns the start of the slice that contains a moment."""
         if self._clock is None:
             return time - (time - self.offset) % self._step
         if not self._newest[0] <= time < self._newest[1]:
@@ -195,18 +195,18 @@ class TimeWindows:
         return self._newest[0]
 
     def slices_of(self, times: Sequence[int]) -> list[int]:
-        """The same for many moments."""
+        """Returns the slices of many moments."""
         if self._clock is not None:
             return list(map(self.slice_of, times))
         step, offset = self._step, self.offset
         return [time - (time - offset) % step for time in times]
 
     def slice_end(self, slice_: int) -> int:
-        """When a slice ends."""
+        """Returns the end of a slice."""
         return slice_ + self._step if self._clock is None else self._after(slice_)
 
     def end(self, start: int) -> int:
-        """When the window ends that begins with a slice."""
+        """Returns the end of the window that begins with a slice."""
         if self._clock is None:
             return start + self.size
         for _ in range(self.size // self.slide):
@@ -214,8 +214,8 @@ class TimeWindows:
         return start
 
     def starts(self, slice_: int) -> Sequence[int]:
-        """When the windows begin that have a slice, the first one first. There may be none: with a slide above their size windows
-        leave something out."""
+        """Returns the starts of the windows that contain a slice, in order. There may be none, because a slide above the size
+        leaves gaps."""
         if self._clock is None:
             last = slice_ - (slice_ - self.offset) % self.slide
             return range(last - (last + self.size - slice_ - 1) // self.slide * self.slide, last + 1, self.slide)
@@ -225,7 +225,7 @@ class TimeWindows:
         return starts[::-1]
 
     def next_end(self, slice_: int, after: int) -> int | None:
-        """When the next window ends that has a slice; None if none does after that time."""
+        """Returns the next end of a window that contains a slice, or None if no such window ends after the given time."""
         if self._clock is None:
             before = (slice_ if slice_ > after else after) - self.size  # the window begins after this
             start = before - (before - self.offset) % self.slide + self.slide
@@ -233,18 +233,18 @@ class TimeWindows:
         return next((end for end in map(self.end, self.starts(slice_)) if end > after), None)
 
     def last_end(self, slice_: int) -> int:
-        """When the last window ends that has a slice."""
+        """Returns the end of the last window that contains a slice."""
         return self.end(slice_) if self._clock is not None else slice_ - (slice_ - self.offset) % self.slide + self.size
 
     def ending_at(self, end: int) -> int | None:
-        """When the window begins that has this end; None if none has."""
+        """Returns the start of the window with this end, or None if there is none."""
         if self._clock is None:
             return None if (end - self.size - self.offset) % self.slide else end - self.size
         start = self.starts(self.slice_of(end - 1))[0]
         return start if self.end(start) == end else None
 
     def assign(self, time: int) -> list[TimeWindow]:
-        """All windows that a moment belongs to, the first one first."""
+        """Returns all windows that contain a moment, in order."""
         return [TimeWindow(start, self.end(start)) for start in self.starts(self.slice_of(time))]
 
     def _after(self, start: int) -> int:
@@ -257,7 +257,7 @@ class TimeWindows:
 
 
 class SessionWindows:
-    """Windows that end when nothing comes for a while."""
+    """Windows that end when a key has had no value for a gap."""
 
     def __init__(self, gap: int, event_time: bool = True) -> None:
         self.gap, self.span, self.event_time = gap, gap, event_time
@@ -267,7 +267,7 @@ class SessionWindows:
 
 
 def zone_of(name: str | tzinfo | None) -> tzinfo | None:
-    """A time zone by its name, such as Europe/Berlin."""
+    """Returns a time zone by its name, such as Europe/Berlin."""
     if not isinstance(name, str):
         return name
     try:
@@ -282,7 +282,7 @@ def _windows(size: Duration, slide: Duration, offset: Duration, zone: str | tzin
     shift = milliseconds("the offset of windows", offset, -(1 << 62))
     if zone is not None and size % slide:
         raise JobProgramError(
-            f"in a time zone the size of windows must be a multiple of their slide, but {size} ms is no multiple of {slide} ms"
+            f"in a time zone the size of windows must be a multiple of their slide, but {size} ms is not a multiple of {slide} ms"
         )
     if abs(shift) >= slide:
         what = "size" if slide == size else "slide"
@@ -291,7 +291,7 @@ def _windows(size: Duration, slide: Duration, offset: Duration, zone: str | tzin
 
 
 class TumblingEventTimeWindows:
-    """Windows of one size, one after the other, by the timestamps of the records."""
+    """Consecutive windows of a fixed size, by event time."""
 
     @staticmethod
     def of(size: Duration, offset: Duration = 0, time_zone: str | tzinfo | None = None) -> TimeWindows:
@@ -301,11 +301,11 @@ class TumblingEventTimeWindows:
 
 
 class SlidingEventTimeWindows:
-    """Windows of one size that overlap, by the timestamps of the records."""
+    """Overlapping windows of a fixed size, by event time."""
 
     @staticmethod
     def of(size: Duration, slide: Duration, offset: Duration = 0, time_zone: str | tzinfo | None = None) -> TimeWindows:
-        """As TumblingEventTimeWindows; another window begins every `slide`."""
+        """Like TumblingEventTimeWindows.of, but a new window starts every `slide`."""
         return _windows(size, slide, offset, time_zone, True)
 
 
@@ -324,7 +324,7 @@ class CalendarWindows:
         if not isinstance(unit, str) or unit not in MONTHS:
             raise JobProgramError(f'the unit of calendar windows must be "week", "month", "quarter" or "year", not {unit!r}')
         if not 0 <= shift < 28 * DAY:
-            raise JobProgramError(f"the offset of a {unit} must be from 0 on and less than 28 days, but is {shift} ms")
+            raise JobProgramError(f"the offset of a {unit} must be at least 0 and less than 28 days, but is {shift} ms")
         longest = MONTHS[unit] * 31 * DAY
         return TimeWindows(longest, longest, shift, zone_of(time_zone), True, MONTHS[unit])
 
@@ -338,7 +338,7 @@ class EventTimeSessionWindows:
 
 
 class TumblingProcessingTimeWindows:
-    """Windows of one size, one after the other, by the clock of the nodes."""
+    """Consecutive windows of a fixed size, by the clock of the nodes."""
 
     @staticmethod
     def of(size: Duration, offset: Duration = 0, time_zone: str | tzinfo | None = None) -> TimeWindows:
@@ -346,7 +346,7 @@ class TumblingProcessingTimeWindows:
 
 
 class SlidingProcessingTimeWindows:
-    """Windows of one size that overlap, by the clock of the nodes."""
+    """Overlapping windows of a fixed size, by the clock of the nodes."""
 
     @staticmethod
     def of(size: Duration, slide: Duration, offset: Duration = 0, time_zone: str | tzinfo | None = None) -> TimeWindows:

@@ -1,4 +1,4 @@
-"""What the operators of an attempt have done, and what people should know about their results (docs/protocol.md, 17)."""
+"""The counts of an attempt's operators, and their notices for users (docs/protocol.md, 17)."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ log = logging.getLogger("holdfast")
 
 
 class Tally:
-    """The totals of one operator. Numbers that a failed unit takes back are slots of `Totals.counts`."""
+    """The totals of one operator. The counts that undoing a failed unit must revert are slots of `Totals.counts`."""
 
     def __init__(self, uid: str, slot: Callable[[], int]) -> None:
         self.uid, self._slot = uid, slot
-        self.inputs: list[int] = []  # the slots that add up to its records in: mostly outputs of the operators before it
+        self.inputs: list[int] = []  # the slots whose sum is its input, mostly upstream outputs
         self._outputs: dict[str, int] = {}
         self.late, self.late_emitted, self.revised, self.withdrawn = slot(), slot(), slot(), slot()
         self.skipped = self.dead_lettered = 0
@@ -70,7 +70,7 @@ class Totals:
         return len(self.counts) - 1
 
     def read(self, source: str, records: int) -> None:
-        """Counts records of a source, whatever became of them."""
+        """Counts records of a source, whether or not they succeeded."""
         if source not in self._read:
             self._read[source] = self.slot()
             self.of(source).inputs.append(self._read[source])
@@ -95,7 +95,7 @@ class Totals:
 
 
 def moment(ms: int) -> str:
-    """Returns a time for people."""
+    """Formats a time for messages."""
     if not -(1 << 45) < ms < 1 << 47:
         return f"{ms} ms"
     return datetime.fromtimestamp(ms / 1000, timezone.utc).isoformat(" ", "milliseconds").removesuffix("+00:00") + " UTC"

@@ -1,5 +1,5 @@
-"""Values of declared types. msgspec writes and reads them, as the JSON that programs in other languages have too; what that
-does not give back as it was becomes extended JSON (exactjson)."""
+"""The encoding of values of declared types. msgspec encodes them as the JSON that programs in other languages also use. A value
+that this does not restore exactly is written as extended JSON (exactjson)."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from .typewalk import UNIONS, Known, Types, belongs, is_bare, parts
 
 log = logging.getLogger("holdfast")
 
-MISFITS = 100  # values that did not fit their annotations, until msgspec is not asked any more
-SHAPES = 1000  # that are remembered, at most
+MISFITS = 100  # values that miss their annotations before msgspec is bypassed
+SHAPES = 1000  # the maximum number of remembered shapes
 NO_LISTS = (str, bytes, bytearray, Mapping)  # although they can be iterated over
 _SCALARS = (str, int, float, bytes, type(None))
 
 
 def _encoded(value: Any) -> Any:
-    """What msgspec has no JSON for."""
+    """Converts a value that msgspec cannot encode as JSON."""
     if type(value) is deque and value.maxlen is None:
         return list(value)
     if hasattr(value, "model_dump_json"):
@@ -37,7 +37,7 @@ def _encoded(value: Any) -> Any:
 
 
 class TypedJson:
-    """The values of one state. `renamed` has the names that fields had before, by today's."""
+    """Encodes the values of one state. `renamed` maps the current names of fields to their former names."""
 
     def __init__(self, state: str, type_: Any, renamed: Mapping[str, str]) -> None:
         types = Types(type_)
@@ -46,8 +46,8 @@ class TypedJson:
         self._encode = msgspec.json.Encoder(enc_hook=_encoded).encode
         self._former = self._rename(renamed)
         self._state, self._misfits, self._told = state, 0, set[str]()
-        self._tries = False  # nobody sees what comes back
-        self._strict = False  # what does not fit is refused: another member of a union may fit
+        self._tries = False  # the decoded value is only a trial, and is discarded
+        self._strict = False  # reject a mismatch, since another member of a union may fit
         self._decode: Callable[[bytes], Any]
         try:
             self._decode = msgspec.json.Decoder(type_, dec_hook=self._shape).decode
@@ -56,7 +56,7 @@ class TypedJson:
         if any(known.constructs for known in self._known.values()):  # msgspec would not call their __init__
             self._decode = self._decode_slowly
         self._bare = self._known.get(type_) if isinstance(type_, type) and is_bare(type_) else None
-        self._shapes: set[tuple[type, ...]] = set()  # the types of its fields, with which every value comes back
+        self._shapes: set[tuple[type, ...]] = set()  # the field types with which values are known to round-trip
 
     def _rename(self, renamed: Mapping[str, str]) -> list[bytes]:
         """Looks up the classes that have the fields, and returns the old names as JSON has them. Only extended JSON has names of
@@ -78,14 +78,14 @@ class TypedJson:
             if (bare := self._bare) is not None and type(value) is bare.kind:
                 shape = tuple(map(type, bare.values(value)))
                 if len(getattr(value, "__dict__", shape)) != len(shape) or float in shape and b"null" in text:
-                    shape = None  # it has other attributes, or perhaps NaN
+                    shape = None  # it has extra attributes, or perhaps NaN
                 elif shape in self._shapes:
                     return text
             if self._comes_back(text, value):
                 if shape is not None:
                     self._note_shape(shape, text)
                 return text
-            if b"null" in text:  # msgspec writes it for NaN, too
+            if b"null" in text:  # msgspec also writes null for NaN
                 text = dumps(msgspec.to_builtins(value, str_keys=True, enc_hook=_encoded)).encode()
                 if self._comes_back(text, value):
                     return text
@@ -103,8 +103,8 @@ class TypedJson:
         return text
 
     def _note_shape(self, shape: tuple[type, ...], text: bytes) -> None:
-        """Takes the types of the fields of a value that has come back. If each is a number, a text or None as declared, and
-        all fields were written, later values with these types need no comparison."""
+        """Records the field types of a value that has round-tripped. If each field is a number, a string or None as declared, and
+        all fields were written, later values with the same types need no comparison."""
         known: Any = self._bare
         declared = all(kind is NoneType or kind in known.simple.get(name, ()) for name, kind in zip(known.fields, shape))
         if declared and len(self._shapes) < SHAPES and loads(text).keys() == known.fields.keys():
@@ -118,7 +118,7 @@ class TypedJson:
             self._tries = False
 
     def give(self, text: bytes) -> Any:
-        """What `keep` has kept, or another program has written."""
+        """Decodes a value that `keep` or another program has written."""
         if text[:1] == MARK:
             return self._exact.read(text)
         if self._former and any(name in text for name in self._former):
@@ -135,7 +135,7 @@ class TypedJson:
         return self._shape(self._type, loads(text))
 
     def _shape(self, type_: Any, raw: Any) -> Any:
-        """Makes a value of a type of what JSON has. Annotations are not enforced: what does not fit comes as it is."""
+        """Converts parsed JSON to a type. Annotations are not enforced, so a part that does not fit is returned unchanged."""
         kind, args = parts(type_)
         if raw is None:
             return None
@@ -143,7 +143,7 @@ class TypedJson:
             return self._shape_any(args, raw)
         if (known := self._known.get(kind)) and isinstance(raw, (dict, list)):
             if self._strict and not known.fits(raw):
-                raise Unkept(f"it is no {kind.__name__}")
+                raise Unkept(f"it is not a {kind.__name__}")
             return self._shape_fields(kind, known, raw if isinstance(raw, dict) else dict(zip(known.listed or known.fields, raw)))
         if isinstance(raw, dict) and isinstance(kind, type) and issubclass(kind, Mapping):
             return self._shape_dict(kind, args, raw)
@@ -170,10 +170,10 @@ class TypedJson:
         return raw
 
     def _shape_any(self, args: tuple[Any, ...], raw: Any) -> Any:
-        """Takes the first member of a union that fits, or else the first that can be made of it."""
+        """Converts to the first member of a union that fits, or else to the first that the value can be converted to."""
         if type(raw) in (int, float) and type(raw) in args:
             return raw  # it could become a Decimal, too
-        problem: Exception = Unkept("what is stored fits none of the declared types")
+        problem: Exception = Unkept("the stored value fits none of the declared types")
         whole = [arg for arg in args if parts(arg)[0] not in ATOMS] if isinstance(raw, (dict, list)) else []
         before = self._strict
         try:
@@ -208,13 +208,13 @@ class TypedJson:
         return kind(made) if kind in (Counter, OrderedDict) else made
 
     def _alike(self, made: Any, value: Any) -> bool:
-        """Whether what was read again is the value that was written, with all its parts of the same types."""
+        """Reports whether the decoded value equals the written value, with the same types in all its parts."""
         kind, other = type(made), type(value)
         if isinstance(made, _SCALARS):
             return (kind is other or self._exact.form(other) is None) and (made == value or made != made and value != value)
         if kind is not other:
             return False
-        if isinstance(made, (datetime, time)):  # in the hour that a night has twice, a time equals none of another time zone
+        if isinstance(made, (datetime, time)):  # in a repeated hour, a time never equals one in another zone
             return made.isoformat() == value.isoformat()
         if kind is dict or isinstance(made, (list, tuple, dict, deque)):
             if len(made) != len(value):
@@ -239,20 +239,20 @@ class TypedJson:
         )
 
     def _report_attributes(self, known: Known, made: Any, value: Any) -> None:
-        """Names, once, the attributes of an object that are no fields of its class and so do not come back."""
+        """Warns once about attributes of an object that are not fields of its class, and so are lost."""
         kind = type(value)
         for name in value.__dict__.keys() - known.fields.keys() - made.__dict__.keys():
             place = f"{kind.__name__}.{name}"
-            if place not in self._told and not hasattr(getattr(kind, name, None), "__get__"):  # a cached property comes back
+            if place not in self._told and not hasattr(getattr(kind, name, None), "__get__"):  # a cached property is recomputed
                 self._told.add(place)
-                log.warning("%s: %s is no field of its class, so it is not kept; declare it as a field", self._state, place)
+                log.warning("%s: %s is not a field of its class, so it is not kept; declare it as a field", self._state, place)
 
     def _make_alike(self, one: Callable[[], Any] | None, other: Callable[[], Any] | None) -> bool:
-        """Whether two factories of a defaultdict are the same, or make the same, as int and `lambda: 0`."""
+        """Reports whether two factories of a defaultdict are the same, or produce the same value, like int and `lambda: 0`."""
         return one is other or one is not None and other is not None and self._alike(one(), other())
 
     def _lost(self, made: Any, value: Any) -> str:
-        """Where a value and what was read again differ, for people; empty where it is the whole value."""
+        """Describes where a value and its decoded copy differ. The result is empty if they differ as a whole."""
         known, pairs = self._known.get(type(value)), []
         if type(made) is not type(value):
             return ""
@@ -267,7 +267,7 @@ class TypedJson:
 
 
 def _factory(part: Any) -> Callable[[], Any] | None:
-    """What makes the values of a defaultdict that are of a type."""
+    """Returns the factory for a defaultdict whose values have a type."""
     kind, args = parts(part)
     if kind is defaultdict:
         return partial(defaultdict, _factory((*args, Any, Any)[1]))
@@ -275,7 +275,7 @@ def _factory(part: Any) -> Callable[[], Any] | None:
 
 
 def _written(part: Any) -> Any:
-    """A part of a set, with times as they are written."""
+    """Returns an element of a set, with its times in their written form."""
     if isinstance(part, tuple):
         return tuple(map(_written, part))
     return part.isoformat() if isinstance(part, (datetime, time)) else part

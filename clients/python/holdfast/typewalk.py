@@ -1,4 +1,4 @@
-"""What a declared type consists of: the program's own classes in it, and whether a state can keep them all."""
+"""Inspects a declared type: which of the program's own classes it contains, and whether state can store them all."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _MARKS = {"Required", "NotRequired", "ReadOnly", "Final", "ClassVar"}  # of typi
 
 
 def parts(type_: Any) -> tuple[Any, tuple[Any, ...]]:
-    """A type without its arguments, and those; without what only comments on it."""
+    """Splits a type into its origin and its arguments, and drops mere annotations."""
     while True:
         origin = get_origin(type_)
         if hasattr(type_, "__metadata__"):  # Annotated
@@ -56,14 +56,14 @@ def same(value: Any) -> Any:
 
 
 def simple_types(hint: Any) -> set[type]:
-    """The types of a number, text or null; empty where it may be anything else."""
+    """Returns the scalar types (number, string or null) that a type allows. The result is empty if it allows anything else."""
     kind, args = parts(hint)
     found = [simple_types(arg) for arg in args] if kind in UNIONS else []
     return {kind} & ATOMS if not found else set().union(*found) if all(found) else set()
 
 
 def fields_of(kind: type) -> dict[str, Callable[[], Any] | None] | None:
-    """The fields of a class with what makes their defaults, None for a field without one; None for any other class."""
+    """Returns the fields of a class, each with the factory of its default or None. Returns None for a class without fields."""
     made: list[tuple[str, Any, Any]]
     if dataclasses.is_dataclass(kind):
         missing: Any = dataclasses.MISSING
@@ -112,11 +112,11 @@ class Known:
 
     def __init__(self, kind: type, fields: dict[str, Callable[[], Any] | None]) -> None:
         self.kind, self.fields = kind, fields
-        self.former: dict[str, str] = {}  # the names of fields by other ones, which they had before or have in JSON
+        self.former: dict[str, str] = {}  # field names by their former names or JSON names
         self.hints: dict[str, Any] = {}
         self.simple: dict[str, set[type]] = {}  # the types of fields that are a number or a text
         self.validates = hasattr(kind, "model_validate_json")  # a model of pydantic
-        self.tag: dict[str, Any] = {}  # what JSON says of the class beside its fields
+        self.tag: dict[str, Any] = {}  # the tag that JSON has in addition to the fields
         self.listed: tuple[str, ...] = tuple(fields) if issubclass(kind, tuple) else ()  # what a list in JSON has
         if issubclass(kind, msgspec.Struct):
             self._add_config(kind)
@@ -133,7 +133,7 @@ class Known:
         self.listed = (*self.tag, *self.fields) if config.array_like else ()
 
     def fits(self, raw: dict[str, Any] | list[Any]) -> bool:
-        """Whether JSON has nothing but what an instance can have."""
+        """Reports whether parsed JSON has only fields that an instance can have."""
         if isinstance(raw, list):
             return 0 < len(self.listed) >= len(raw)
         names = {*(self.fields or self.hints), *self.tag}
@@ -143,12 +143,12 @@ class Known:
         return dict(zip(self.fields, self.values(value)))
 
     def renamed(self, found: dict[str, Any]) -> dict[str, Any]:
-        """What is stored, by the names that the fields have today."""
+        """Returns the stored fields under their current names."""
         old = {before: name for before, name in self.former.items() if before in found and name not in found}
         return {old.get(name, name): value for name, value in found.items()} if old else found
 
     def make(self, found: dict[str, Any]) -> Any:
-        """An instance, with its fields as they were, whatever its constructor makes of them."""
+        """Creates an instance with exactly the stored fields, whatever its constructor would do to them."""
         found, content = self.renamed(found), {}
         for name, default in self.fields.items():
             if name in found:
@@ -157,14 +157,15 @@ class Known:
                 content[name] = default()
             else:
                 raise Unkept(
-                    f"what is stored has no field {name!r}, and {self.kind.__name__} no default for it: give it one, or convert "
-                    "what is stored with type_version= and migrate="
+                    f"the stored value has no field {name!r}, and {self.kind.__name__} has no default for it: "
+                    "add one, or convert "
+                    "stored values with type_version= and migrate="
                 )
         if not dataclasses.is_dataclass(self.kind):
             return getattr(self.kind, "model_construct", self.kind)(**content)
         try:
             made = self.kind(**{field.name: content[field.name] for field in dataclasses.fields(self.kind) if field.init})
-        except TypeError:  # it has arguments that are no fields
+        except TypeError:  # it has parameters that are not fields
             made = object.__new__(self.kind)
         for name, value in content.items():
             object.__setattr__(made, name, value)
@@ -172,7 +173,7 @@ class Known:
 
 
 def hints_of(kind: type) -> tuple[dict[str, Any], str]:
-    """The types of the fields of a class, and why some are missing."""
+    """Returns the types of a class's fields, and the reason if some are missing."""
     try:
         return typing.get_type_hints(kind, include_extras=True), ""
     except Exception:  # annotations may be any text
@@ -188,7 +189,7 @@ def _hints_one_by_one(kind: type) -> tuple[dict[str, Any], str]:
                 continue
             try:
                 hints[name] = look_up(annotation, base)
-            except Exception as error:  # a name that only a type checker has: the value says what it is
+            except Exception as error:  # a name known only to type checkers, so the value decides
                 problems += f"; the annotation of {kind.__qualname__}.{name} cannot be looked up: {error}"
     return hints, problems
 
@@ -197,8 +198,8 @@ _looked_up: WeakKeyDictionary[Any, dict[str, Any]] = WeakKeyDictionary()
 
 
 def look_up(annotation: Any, owner: Any) -> Any:
-    """The type that an annotation in a class or a function names, maybe by a text. It is remembered: the variables around them
-    belong to the thread that calls `execute`, and attempts ask, too."""
+    """Resolves an annotation of a class or a function, which may be a string. The result is cached, because the enclosing
+    variables belong to the thread that calls `execute`, and attempts need the type too."""
     found = _looked_up.setdefault(owner, {})
     if (name := repr(annotation)) not in found:
         names = {**vars(owner), **vars(sys.modules.get(owner.__module__, typing)), **_variables_around(owner)}
@@ -208,7 +209,7 @@ def look_up(annotation: Any, owner: Any) -> Any:
 
 
 def _variables_around(owner: Any) -> dict[str, Any]:
-    """Those of the function in which a class or a function is defined, as long as that runs."""
+    """Returns the local variables of the function in which a class or a function is defined, while that function is running."""
     function = owner.__qualname__.rpartition(".<locals>.")[0].rpartition(".")[2]
     frame: types.FrameType | None = sys._getframe() if function else None
     while frame is not None:
@@ -219,7 +220,7 @@ def _variables_around(owner: Any) -> dict[str, Any]:
 
 
 def _is_abstract(kind: type) -> bool:
-    """Whether a type such as numbers.Real or Hashable says only what its values can do, and those of JSON can."""
+    """Reports whether a type, such as numbers.Real or Hashable, only describes behaviour that JSON values have."""
     try:
         return any(issubclass(known, kind) for known in (*ATOMS, list, dict))
     except TypeError:
@@ -227,8 +228,8 @@ def _is_abstract(kind: type) -> bool:
 
 
 def _is_json_for_pydantic(type_: Any) -> bool:
-    """Whether models can have fields of a type: such as links and paths, but no secrets."""
-    from pydantic import TypeAdapter  # the program has it, or there would be no model
+    """Reports whether pydantic can store a field of a type as JSON. It can for URLs and paths, but not for secrets."""
+    from pydantic import TypeAdapter  # the program has pydantic, or there would be no model
 
     try:
         return "writeOnly" not in str(TypeAdapter(type_).json_schema(mode="serialization"))
@@ -278,7 +279,7 @@ class Types:
             raise Unkept(f"{place} has the type {kind.__qualname__}, which a state cannot keep")
 
     def _any_of(self, args: Iterable[Any], place: str) -> None:
-        """One member that can be kept is enough: what the value is shows later."""
+        """Checks a union. One member that can be stored is enough, because the actual value is checked later."""
         problems = []
         for arg in args:
             try:

@@ -1,5 +1,5 @@
-"""Operators that have state and no uid of their own. Where several functions have the same name, their order in the program says
-which of them finds which state."""
+"""Operators that have state but no explicit uid. If several functions have the same name, their order in the program decides
+which state each one gets."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def _with_state(spec: job.JobSpec) -> set[str]:
 
 
 def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:
-    """The uids of operators with state that only their order tells from others."""
+    """Returns the uids of operators with state that only their order distinguishes."""
     groups: dict[str, list[str]] = {}
     for node in nodes:
         if node.named_after and node.uid in _with_state(spec):
@@ -29,12 +29,14 @@ def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:
 
 
 def judge(uids: list[str], found: job.JobDescription | None) -> None:
-    """Refuses them in a new job. One that has their state already keeps it, and needs the same uids for ever."""
+    """Rejects such uids in a new job. A job that already has their state keeps it, and needs the same uids forever."""
     written = ", ".join(f'uid="{uid}"' for uid in uids)
-    why = "several operators with state have no uid of their own, and find it by their order in the program"
+    why = "several operators with state have no explicit uid, so only their order in the program identifies their state"
     has = _with_state(found.spec) if found is not None and found.summary.status not in GONE else set()
     if set(uids) <= has:
-        log.warning("%s: before that changes, write down what they have now, in the same order: %s", why, written)
+        log.warning(
+            "%s: before that order changes, write their current uids into the program, in the same order: %s", why, written
+        )
         return
     has_now = "; the job has the state of uid={}, which belongs to the operator that had it"
     kept = "".join(has_now.format(f'"{uid}"') for uid in uids if uid in has)
@@ -42,8 +44,8 @@ def judge(uids: list[str], found: job.JobDescription | None) -> None:
 
 
 def renamed(nodes: Iterable[Any], spec: job.JobSpec, missing: str) -> str:
-    """What to write where a job has the state of an operator that the program only calls otherwise: its uid comes from the name
-    of a function, which has changed, or which another function has, too."""
+    """Returns advice for a job that has the state of an operator which the program now names differently. The uid comes from a
+    function's name, which has changed or is shared with another function."""
     own = _with_state(spec)
     unnamed = [node.uid for node in nodes if node.named_after and node.uid in own]
     if not missing or missing in own or not unnamed:

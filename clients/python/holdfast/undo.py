@@ -1,4 +1,4 @@
-"""What a record changed until it failed, so that it can be undone. Only programs that pass over such records have one."""
+"""Records a record's changes, so that they can be undone if it fails. Only programs that tolerate failed records use it."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ FIELDS = attrgetter("value"), attrgetter("change"), attrgetter("generation")  # 
 
 
 class Undo:
-    """The changes of the current record, or of all that a batch function has at a time."""
+    """The changes of the current record, or of all records in one call of a batch function."""
 
     def __init__(self, outputs: list[Any], counts: list[int] | None = None) -> None:
         self._counts = [] if counts is None else counts  # of the totals
         self._outputs = outputs  # each with `rows` and `cut`
-        self.steps: list[tuple[Callable[..., Any], tuple[Any, ...]]] = []  # what to call to go back, the newest last
-        self.mark: Any = None  # how much was put out and counted before
+        self.steps: list[tuple[Callable[..., Any], tuple[Any, ...]]] = []  # the calls that revert the changes, the newest last
+        self.mark: Any = None  # how much had been emitted and counted before
 
     def counter(self) -> Callable[[], Any]:
-        """Returns what tells how much was emitted and counted so far. It is asked before each record."""
+        """Returns a function that measures how much was emitted and counted so far. It is called before each record."""
         outputs, counts = self._outputs, self._counts
         if len(outputs) == 1:
             (only,) = outputs
@@ -28,36 +28,36 @@ class Undo:
         return lambda: ([len(output.rows) for output in outputs], counts[:])
 
     def place(self) -> tuple[int, Any]:
-        """Begins a unit inside the one in hand, and returns what `back_to` takes."""
+        """Begins a unit inside the current unit, and returns the argument for `back_to`."""
         return len(self.steps), self.counter()()
 
     def begin(self) -> None:
-        """Everything up to here stays."""
+        """Keeps all changes so far, and starts recording new ones."""
         self.steps.clear()
         self.mark = self.counter()()
 
     def entry(self, table: Any, entry: Any) -> None:
-        """A function may change this entry of keyed state."""
+        """Saves an entry of keyed state that a function may change."""
         self.steps.append((entry_back, (table, entry, entry.value, entry.change, entry.generation)))
 
     def entries_of(self, table: Any, entries: Sequence[Any]) -> None:
-        """The same for many, as columns: that takes a third of the time."""
+        """Saves many entries as columns, which takes a third of the time."""
         self.steps.append((_entries_back, (table, entries, *(list(map(field, entries)) for field in FIELDS))))
 
     def changing(self, key: Any, *held: dict[Any, Any]) -> None:
-        """An item of some dicts is about to change."""
+        """Saves an item of some dicts that is about to change."""
         self.steps.extend((_item_back, (items, key, items.get(key, MISSING))) for items in held)
 
     def growing(self, *held: list[Any]) -> None:
-        """Some lists are about to grow."""
+        """Saves the lengths of lists that are about to grow."""
         self.steps.extend((_shorten, (elements, len(elements))) for elements in held)
 
     def field(self, owner: Any, name: str) -> None:
-        """A field is about to change."""
+        """Saves a field that is about to change."""
         self.steps.append((setattr, (owner, name, getattr(owner, name))))
 
     def entries(self) -> list[tuple[Any, Any]]:
-        """The tables and entries of keyed state that functions could change since `begin`."""
+        """Returns the tables and entries of keyed state that functions may have changed since `begin`."""
         return [args[:2] for restore, args in self.steps if restore is entry_back]  # type: ignore[misc]
 
     def back(self) -> None:
@@ -77,7 +77,7 @@ class Undo:
 
 def entry_back(table: Any, entry: Any, value: Any, change: Any, generation: int) -> None:
     entry.value, entry.change = value, change
-    if entry.generation != generation:  # it is one of the newest that changed, and all of those are undone
+    if entry.generation != generation:  # it is among the newest changed entries, which are all undone
         entry.generation = generation
         table.dirty.pop()
 

@@ -1,4 +1,4 @@
-"""Runs the parts of a chain that fail alone, and tries them again where the policy says so.
+"""Runs the units of a chain, which can fail separately, and retries them if the policy says so.
 
 A unit is a record, a timer of the program, one result of a window, or one pair of a join, each with everything that it causes in
 the chain. Units nest. `Task` runs records; the others are run here."""
@@ -62,7 +62,7 @@ class Units:
             tolerance.units += 1
 
     def _fail(self, error: BaseException, unit: Unit) -> None:
-        """Passes over a unit that was undone, or ends the attempt."""
+        """Skips a unit that was undone, or ends the attempt."""
         task = self._task
         if task.tolerance is not None and task.tolerance.passes_over(error, unit.origin):
             self._failed.append((unit._replace(number=task.tolerance.units), Failed(error, blamed(error, unit.origin))))
@@ -70,7 +70,7 @@ class Units:
         elif task.in_hand() is None:
             raise fatal(error, unit)
         else:
-            raise error  # the record in hand is named
+            raise error  # the failure names the current record
 
     def settle(self) -> None:
         """Hands over the units that have failed, once nothing around them can be undone."""
@@ -81,8 +81,8 @@ class Units:
                 self._task.tolerance.take_unit(unit, why)
 
     def wait_to_retry(self, error: BaseException, operator: str, backoff: Backoff | None) -> Backoff | None:
-        """Waits if the policy tries a unit again that has just failed and was undone. Returns what to pass after its next
-        failure, or None if it is not to be tried again."""
+        """Waits before a retry, if the policy retries a unit that has just failed and was undone. Returns the Backoff to pass
+        after its next failure, or None if it is not retried."""
         tolerance = self._task.tolerance
         if tolerance is None or isinstance(error, Failure):
             return None
@@ -106,7 +106,7 @@ class Units:
         return backoff
 
     def retried(self, call: Callable[..., Any], operator: str) -> Callable[..., Any]:
-        """Returns a function without effects that is called again when it fails, as long as the policy says so."""
+        """Wraps a function without side effects so that it is retried after a failure, as long as the policy allows."""
 
         def again(*args: Any) -> Any:
             backoff = None

@@ -1,3 +1,3 @@
-"""The version of this package, which its streams name to nodes."""
+"""The version of this package, which its streams report to nodes."""
 
 __version__ = "0.3.0"

@@ -24,12 +24,12 @@ WAITING = "waiting-for-timers"
     timer:  0 | time with its sign bit flipped | name               -> nothing
     record: 1 | time with its sign bit flipped | number of arrival  -> flags | value"""
 RELEASE = "$release"
-"""The name of the event timer at PENDING that gives the function the records whose turn has come."""
+"""The name of the event timer at PENDING that passes waiting records to the function once no timer blocks them."""
 TIMERS, RECORDS = b"\0", b"\1"
 SECOND_ARGUMENT, IS_REVISION = 1, 2  # the flags of a record
 SIGN = 1 << 63
-MOST_KEY_BYTES = 32 << 20  # of the map of one key, which has to fit into the working copy
-ENTRY_BYTES = 64  # that an entry takes in state, beside its value
+MOST_KEY_BYTES = 32 << 20  # for the map of one key, which has to fit into the working copy
+ENTRY_BYTES = 64  # the overhead of an entry in state
 FAR_AHEAD = 86_400_000  # ms; a timestamp that is further ahead of the clock is wrong, and its record could wait for ever
 RELEASED_AT_ONCE = 256  # records; a cut can come between two timers
 NO_ROOM = (
@@ -48,12 +48,12 @@ def _time_of(key: bytes) -> int:
 
 
 def _is_far_ahead(time: int) -> bool:
-    """Asks the real clock, since that of a test may begin in 1970."""
+    """Reports whether a timestamp is far in the future. It uses the real clock, because a test's clock may begin in 1970."""
     return time > time_ns() // 1_000_000 + FAR_AHEAD
 
 
 class Waiting:
-    """Knows the event timers of a user's function, and keeps the records that wait for them. Its methods are about the current
+    """Tracks the event timers of a user's function, and stores the records that wait for them. Its methods apply to the current
     key."""
 
     def __init__(self, operator: Any, entries: Any) -> None:
@@ -99,7 +99,7 @@ class Waiting:
 
     def watermark(self, reached: int) -> int:
         """Returns the watermark that the function sees, which never passes a record of the key that has yet to be processed.
-        Functions take a record at or below the watermark for late."""
+        Otherwise the function would consider that record late."""
         if self._released is not None:
             return min(reached, self._released - 1)
         if not self._operator.has_key() or (first := self._entries._ordered().first(RECORDS)) is None:
@@ -161,7 +161,7 @@ class Waiting:
         self._entries.remove(key)
 
     def _has_room(self, entries: int) -> bool:
-        """Reports whether the map of the current key, which has so many entries, may grow."""
+        """Reports whether the map of the current key, given its number of entries, may grow."""
         task, table = self._task, self._entries._table
         if not task.time.has_room or task.max_state_bytes and self._used >= task.max_state_bytes // 2:
             return False
@@ -169,7 +169,7 @@ class Waiting:
         return bool(min(entries * self._largest, self._used + entries * ENTRY_BYTES) <= most)
 
     def _next(self) -> tuple[bytes | None, bool]:
-        """Returns the key of the first record if its turn has come, and whether that is only for lack of room."""
+        """Returns the key of the first record if it may be released, and whether it is released only for lack of room."""
         held = self._entries._ordered()
         record = held.first(RECORDS)
         if record is None:
@@ -184,7 +184,7 @@ class Waiting:
             self._time.set_release_timer(PENDING, RELEASE)
 
     def release(self) -> None:
-        """Gives the function the records whose turn has come. Each is a unit of its own."""
+        """Passes the records that no timer blocks any more to the function. Each record is a separate unit."""
         operator, task = self._operator, self._task
         held_key = operator.held_key()
         try:
@@ -210,7 +210,7 @@ class Waiting:
     def _deliver(self, data: bytes) -> None:
         handle = self._handlers.get(data[0] & SECOND_ARGUMENT)
         if handle is None:
-            raise StateError("a record has waited for a timer at a second keyed input, which the function no longer has")
+            raise StateError("a stored record waits for a timer on a second keyed input, which the function does not have")
         handle(self._decode(data))
 
     def _describe(self, data: bytes) -> Unit:

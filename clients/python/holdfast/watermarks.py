@@ -1,4 +1,4 @@
-"""How a source tells the time. Names and meanings are those of PyFlink."""
+"""How a source derives its watermark. Names and meanings are those of PyFlink."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ._proto import job_pb2 as job
 from .errors import JobProgramError
 
 OUT_OF_ORDERNESS = timedelta(seconds=5)
-"""What a source without a strategy of its own has in a job with time."""
+"""The default for a source without a strategy, in a job with event time."""
 EVENT_TIMERS = "$event-time"
 """The state in which an operator keeps its timers of event time."""
 MILLISECOND = timedelta(milliseconds=1)
@@ -35,7 +35,8 @@ class TimestampAssigner:
 class WatermarkStrategy:
     """Says how a source derives its watermark, which is the highest timestamp minus the allowed out-of-orderness.
 
-    Partitions without new records hold back nobody. Start with `for_bounded_out_of_orderness` or `for_monotonous_timestamps`."""
+    Partitions without new records do not hold back the watermark. Start with `for_bounded_out_of_orderness` or
+    `for_monotonous_timestamps`."""
 
     max_out_of_orderness: timedelta = OUT_OF_ORDERNESS
     timestamp_assigner: Any = None
@@ -51,7 +52,7 @@ class WatermarkStrategy:
 
     @staticmethod
     def for_monotonous_timestamps() -> WatermarkStrategy:
-        """Within a partition no record is older than one before it."""
+        """Returns a strategy for records whose timestamps never decrease within a partition."""
         return WatermarkStrategy(timedelta(0))
 
     def with_timestamp_assigner(self, assigner: TimestampAssigner | Callable[..., int | datetime]) -> WatermarkStrategy:
@@ -78,7 +79,7 @@ class WatermarkStrategy:
         return dataclasses.replace(self, alignment=(group, max_drift))
 
     def proto(self) -> job.WatermarkStrategy:
-        """Its part of the job's specification."""
+        """Returns the strategy's part of the job's specification."""
         spec = job.WatermarkStrategy(
             max_out_of_orderness_ms=_ms("out-of-orderness", self.max_out_of_orderness, 0),
             own_timestamps=self.timestamp_assigner is not None, follows_sink=self._follows,
@@ -97,13 +98,13 @@ class WatermarkStrategy:
 def tell_time(
     nodes: Iterable[Any], operators: Iterable[job.Operator], heads: Container[Any], strategies: Mapping[str, WatermarkStrategy]
 ) -> None:
-    """Lets the sources of a job tell the time, if any of its operators has timers of event time, or the program asks for it."""
+    """Gives the job's sources watermark strategies, if any operator has event-time timers or the program sets a strategy."""
     every, nodes = list(operators), list(nodes)
     for step in [node for node in nodes if node.assigner is not None]:
         while step.source is None and not getattr(step.inputs[0].node.source, "on_nodes", False):
             if step in heads:
-                why = "has to run where its source is read, and has another parallelism, or begins a chain"
-                raise JobProgramError(f"timestamps are assigned behind operator {step.uid!r}: it {why}")
+                why = "must run in the chain of its source, but has another parallelism or starts a new chain"
+                raise JobProgramError(f"timestamps are assigned after operator {step.uid!r}: it {why}")
             step = step.inputs[0].node
     asked = any(node.watermarks or "event-time" in getattr(node.source, "properties", ()) for node in nodes)
     if asked or any(state.name == EVENT_TIMERS for spec in every for state in spec.states):
@@ -113,7 +114,7 @@ def tell_time(
 
 
 class Assigning:
-    """Gives the records of a source the times that the program has for their values."""
+    """Gives the records of a source the timestamps that the program assigns to their values."""
 
     def __init__(self, task: Any, uid: str, assigner: Any, head: Callable[[list[Any], Sequence[int]], None]) -> None:
         assign = getattr(assigner, "extract_timestamp", assigner)
@@ -121,7 +122,7 @@ class Assigning:
         self._assign, self._takes_two = assign, takes_two(assign)
 
     def take(self, values: list[Any], records: Sequence[int]) -> None:
-        """Takes a batch. Records that come no further have no time, and say nothing of how far it has come."""
+        """Handles a batch. Records that were filtered out earlier have no timestamp, and do not advance the watermark."""
         task = self._task
         given = [task.origins.times(records)] if self._takes_two else []
         times, values, records = task.for_each(self._assign, values, records, self._uid, *given)
@@ -152,7 +153,7 @@ def _ms(what: str, duration: timedelta, least: int = 1) -> int:
 
 
 def millis(at: Any) -> int:
-    """A point in time in ms since 1970. Seconds, which `time.time` has, would be taken for some day in 1970."""
+    """Converts a point in time to ms since 1970. Seconds, as `time.time` returns them, would be mistaken for a day in 1970."""
     if isinstance(at, datetime):
         if at.tzinfo is None:
             raise TypeError(f"{at!r} has no time zone: say which one is meant, such as tzinfo=timezone.utc")

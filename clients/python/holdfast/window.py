@@ -1,4 +1,4 @@
-"""What has a seq: changes that wait to leave, and frames that are not acknowledged (docs/protocol.md, 5.4 and 5.5)."""
+"""The send window: changes that wait to be sent, and frames that are not acknowledged (docs/protocol.md, 5.4 and 5.5)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from .workingcopy import Changes
 
 
 class Frame(NamedTuple):
-    """A Flush, CheckpointReady or Finished on its way."""
+    """A Flush, CheckpointReady or Finished in flight."""
 
     seq: int
     message: pb.OperatorMessage
@@ -31,7 +31,7 @@ class Window:
         self.seq = self.acknowledged = self._bytes = 0
 
     def has_room(self, size: int) -> bool:
-        """Another frame of this size may be under way; one that is alone may have any."""
+        """Reports whether another frame of this size may be in flight. A single frame may have any size."""
         limits = self.limits
         return not self.frames or (
             len(self.frames) < limits.flushes_in_flight and self._bytes + size <= limits.flush_bytes_in_flight
@@ -47,13 +47,13 @@ class Window:
         self._link.send(frame.message)
 
     def add(self, changes: list[Changes]) -> None:
-        """Lets changes leave after those that are there."""
+        """Queues changes after the ones that are already waiting."""
         for part in changes:
             part.pack(self.limits)
         self.leaving.extend(changes)
 
     def flush(self) -> bool:
-        """Sends what waits to leave, as far as there is room; true if nothing is left."""
+        """Sends the waiting changes while there is room. Returns True if none are left."""
         while self.leaving and self.has_room(self.limits.flush_bytes):
             sections: list[pb.FlushSection] = []
             completed, size = [], 0
@@ -79,6 +79,6 @@ class Window:
         self.acknowledged = max(self.acknowledged, through)
 
     def send_again(self) -> None:
-        """Every frame that is not acknowledged goes again after a resume, with its seq (7.2)."""
+        """Sends every unacknowledged frame again after a resume, with the same seq (7.2)."""
         for frame in self.frames:
             self._link.send(frame.message)

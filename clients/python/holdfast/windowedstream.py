@@ -18,20 +18,22 @@ from .windowkinds import Counted, CountWindows, SlicedWindows
 from .windowoperators import Plan, WindowOperator
 
 S = TypeVar("S")
-"""What functions on a stream make: another stream."""
+"""The result of a function on a stream, which is another stream."""
 WindowAssigner = TimeWindows | SessionWindows
 KINDS: dict[type, type[WindowOperator]] = {TimeWindows: SlicedWindows, SessionWindows: Sessions, CountWindows: Counted}
 
 
 def operator_of(plan: Plan) -> WindowOperator:
-    """The function behind windows. Refuses what cannot be."""
+    """Validates the settings of windows, and returns their operator."""
     windows = plan.windows
     if type(windows) not in KINDS:
         raise JobProgramError(f"expected windows such as TumblingEventTimeWindows.of(timedelta(minutes=1)), got {windows!r}")
     if not windows.event_time and (plan.lateness or plan.late):
-        raise JobProgramError("nothing is late where windows go by the clock or by count: leave out the lateness and its output")
+        raise JobProgramError(
+            "processing-time and count windows have no late records: remove the allowed lateness and the output for late records"
+        )
     if plan.early and type(windows) is CountWindows:
-        raise JobProgramError("windows by count have no early results")
+        raise JobProgramError("count windows cannot have early results")
     for aggregate in plan.aggregates:
         if isinstance(aggregate, type) or not all(callable(getattr(aggregate, name, None)) for name in ("add", "get_result")):
             hint = f"{aggregate.__name__}()" if isinstance(aggregate, type) else "Count() or an AggregateFunction"
@@ -94,7 +96,7 @@ class WindowedStream(Generic[S]):
         return self.aggregate(Count(), window_function, None, uid)
 
     def sum(self, selector: Selector = None, window_function: Any = None, uid: str = "") -> S:
-        """Adds up the values, or what the selector takes from them."""
+        """Adds up the values, or the parts that the selector returns."""
         return self.aggregate(Sum(selector), window_function, None, uid)
 
     def min(self, selector: Selector = None, window_function: Any = None, uid: str = "") -> S:
@@ -108,7 +110,7 @@ class WindowedStream(Generic[S]):
 
 
 def count_windows(size: int, slide: int = 0) -> CountWindows:
-    """Windows of as many values."""
+    """Returns windows of a fixed number of values."""
     for what, number in (("size", size), ("slide", slide or size)):
         if type(number) is not int or number < 1:
             raise JobProgramError(f"the {what} of windows by count must be a number of values, not {number!r}")
@@ -128,8 +130,9 @@ def windowed(
         words.key_by(str).process(per_minute)
 
     It returns one value, or yields any number. The other arguments are those of WindowedStream. Open windows find their
-    aggregates by name, so a new version of the program may reorder, add and remove them. An added one counts from then on,
-    so in an open window that gets no further value an added Count is 0, and an added Sum, Min, Max or Average is None."""
+    aggregates by name, so a new version of the program may reorder, add and remove them. An added aggregate covers only later
+    values. So in an open window that gets no further value, an added Count is 0, and an added Sum, Min, Max or Average is None.
+    """
 
     def decorate(function: Callable[..., Any]) -> WindowOperator:
         if not aggregates:

@@ -11,11 +11,11 @@ from .functions import Function, is_async
 from .timewindows import TimeWindow
 
 Emit = Callable[[Any, TimeWindow, Any], Iterable[Any]]
-"""Makes the results of a window from its key, itself, and its value."""
+"""Computes the results of a window from its key, the window, and its value."""
 
 
 class WindowContext:
-    """What a ProcessWindowFunction gets beside the values."""
+    """The context that a ProcessWindowFunction gets with the values."""
 
     def __init__(self, time: Any) -> None:
         self._time, self._window = time, TimeWindow(0, 0)
@@ -51,7 +51,7 @@ class ProcessAllWindowFunction(Function):
 
 
 def check_function(function: Any, keyed: bool) -> None:
-    """Refuses what cannot be called when a window ends."""
+    """Rejects a function that cannot be called as a window function."""
     wanted = ProcessWindowFunction if keyed else ProcessAllWindowFunction
     other = ProcessAllWindowFunction if keyed else ProcessWindowFunction
     if isinstance(function, type) and issubclass(function, Function):
@@ -64,7 +64,7 @@ def check_function(function: Any, keyed: bool) -> None:
 
 
 def in_zone(emit: Emit, windows: Any) -> Emit:
-    """Returns what calls a function with windows that know their time zone."""
+    """Wraps a function so that the windows it gets know their time zone."""
     zone = getattr(windows, "zone", None)
 
     def zoned(key: Any, window: TimeWindow, value: Any) -> Iterable[Any]:
@@ -75,7 +75,9 @@ def in_zone(emit: Emit, windows: Any) -> Emit:
 
 
 def emitter(function: Any, keyed: bool, listed: bool, time: Any) -> Emit:
-    """How a function is called. A plain one returns one value, or yields any number. `listed`: it gets the list of all values."""
+    """Returns the callable that runs a window function. A plain function returns one value, or yields any number. With `listed`,
+    it gets the list of all values.
+    """
     if function is None:
         return lambda key, window, value: (value,)
     if isinstance(function, (ProcessWindowFunction, ProcessAllWindowFunction)):

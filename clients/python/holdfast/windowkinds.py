@@ -1,4 +1,4 @@
-"""The operators behind tumbling and sliding windows, and behind windows by count."""
+"""The operators for tumbling, sliding and count windows."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .windowstate import BLOCK, SLICE, Parts
 from .workingcopy import Entry
 
 NO_PARTS = Parts()  # is only read
-REMEMBERED = 256  # answers about the bounds of windows
+REMEMBERED = 256  # cached results about the bounds of windows
 REVISED, REQUESTED, SO_FAR = Occasion(True), Occasion(True, optional=True), Occasion(True, optional=True, early=True)
 
 
@@ -32,21 +32,21 @@ def grouped(column: Iterable[Any], items: Iterable[int]) -> dict[Any, list[int]]
 
 
 def rows_by(column: Iterable[Any]) -> dict[Any, list[int]]:
-    """Returns the indexes at which each value of a column stands."""
+    """Returns the indexes at which each value of a column occurs."""
     return grouped(column, itertools.count())
 
 
 class SlicedWindows(WindowOperator):
     """Tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
 
-    A slice sets a timer for the end of its first window when it begins. Each timer sets the one for the next end."""
+    A new slice sets a timer for the end of its first window. Each such timer sets the timer for the end of the next window."""
 
     _windows: TimeWindows
     _fields = SLICE
 
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
-        # The timers of a moment ask the same for every key.
+        # All timers of one moment need the same bounds, so cache them.
         self._next_end, self._ending_at = lru_cache(REMEMBERED)(self._windows.next_end), lru_cache(REMEMBERED)(self._window_to)
 
     def _window_to(self, last: int) -> TimeWindow | None:
@@ -117,7 +117,7 @@ class SlicedWindows(WindowOperator):
         return self._sweep if self._event and len(self._operator.tables) == 1 and not self._plan.early else None
 
     def _sweep(self, at: int, entries: list[Entry]) -> tuple[int, dict[int, list[Any]]]:
-        """Does what `_over` does, for many keys, if no window that ends now has to be kept for late values."""
+        """Like `_over` for many keys, provided that no window that ends now has to be kept for late values."""
         window, waking = self._ending_at(at), defaultdict[int, list[Any]](list)
         if window is None or at >= FARTHEST - self._windows.span or not self._given_up(at, at) or self._results.may_change(at):
             return 0, waking
@@ -180,7 +180,9 @@ class SlicedWindows(WindowOperator):
                 self._revise_later(str(start))
 
     def _next_of(self, part: int, reached: int) -> int:
-        """Returns the last ms of the next window that has a slice, or else the ms at which the last one is closed."""
+        """Returns the last ms of the next window that contains a slice, or else the ms at which the slice's last window is
+        closed.
+        """
         end = self._windows.next_end(part, reached + 1)
         return self._windows.last_end(part) - 1 + self._lateness if end is None else end - 1
 
@@ -202,13 +204,13 @@ class SlicedWindows(WindowOperator):
                 self._wake_early(f"{EARLY}:{start}")
 
     def _fold(self, kept: Input) -> None:
-        """Needs no timer, because the slice has had its timers since the input came."""
+        """Adds a final input to its slice. It sets no timer, because the slice has had its timers since the input arrived."""
         held, slice_ = self._state.to_change(), self._windows.slice_of(kept.time)
         held[slice_] = part = self._included(kept, held.get(slice_))
         self._keep(held, part)
 
     def _put_window(self, held: Parts, window: TimeWindow, why: Occasion) -> None:
-        """Emits the result of a window, if it has a value. A revision withdraws the results before it in any case."""
+        """Emits the result of a window, if it has a value. A revision always withdraws the earlier results."""
         (start, end), parts = window, []
         for part in sorted(held):
             if start <= part < end:
@@ -218,7 +220,7 @@ class SlicedWindows(WindowOperator):
         self._give(window, parts, why)
 
     def _over(self, held: Parts, at: int) -> None:
-        if (window := self._ending_at(at)) is not None:  # nothing is stored that says whether it has had an early result
+        if (window := self._ending_at(at)) is not None:  # the state does not record whether it has had an early result
             self._put_window(held, window, REQUESTED if self._plan.early else FIRST)
         self._tidy(held, at)
 
@@ -227,7 +229,7 @@ class SlicedWindows(WindowOperator):
         for part in sorted({*held, *map(windows.slice_of, self._inputs.times())} if self._inputs.exist else held):
             if (end := self._next_end(part, reached + 1)) is not None:
                 next_ = end - 1 if next_ is None else min(next_, end - 1)
-                break  # the windows of later slices do not end before
+                break  # the windows of later slices end even later
             last = windows.last_end(part) - 1
             if self._given_up(last, reached):
                 held.pop(part, None)
@@ -267,7 +269,7 @@ class SlicedWindows(WindowOperator):
 
 @dataclasses.dataclass(frozen=True)
 class CountWindows:
-    """Windows of as many values of a key. Another one begins after each `slide`."""
+    """Windows of a fixed number of values of a key. A new window starts after every `slide` values."""
 
     size: int
     slide: int

@@ -1,4 +1,4 @@
-"""What the operators behind all kinds of windows have in common."""
+"""The common base of all window operators."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ from .windowstate import OpenWindows, PartFormat, Parts, WindowState, former_win
 from .workingcopy import Entry
 
 EARLY, REVISE = "early", "revise:"
-"""The name of the timers of early results, and how the names of pending revisions begin. EARLY is followed by a colon and the
-start of the window if only its provisional inputs have changed."""
-MOST_KEPT = 1024  # parts that a key holds only for revisions, before data time is asked to move on
-INPUTS_PER_SECOND = 20_000  # provisional inputs of a key for which its early results are a second apart, at least
+"""The name of the timers for early results, and the prefix of the timers for pending revisions. EARLY is followed by a colon and
+the start of the window if only the window's provisional inputs have changed."""
+MOST_KEPT = 1024  # parts kept only for revisions at which data time is asked to advance
+INPUTS_PER_SECOND = 20_000  # provisional inputs of a key that space its early results a second apart
 FARTHEST = 1 << 62  # ms from 1970 at which a part cannot be stored any more
 SMALL = (int, float)  # accumulators that never grow
-NUMBER_BYTES = 24  # of a number in JSON, at most
+NUMBER_BYTES = 24  # the maximum size of a number in JSON
 Span = tuple[int, int]
 """The earliest and the latest time of some values."""
 
@@ -48,25 +48,25 @@ def _raise(error: BaseException) -> None:
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """What the program says of its windows."""
+    """The program's settings for its windows."""
 
     windows: Any
     aggregates: tuple[Any, ...]
-    names: tuple[str, ...] = ()  # of the aggregates; a single one may have none
-    type: Any = None  # of the accumulator of a single aggregate
+    names: tuple[str, ...] = ()  # the names of the aggregates; a single one may have none
+    type: Any = None  # the accumulator type of a single aggregate
     function: Any = None  # called with each result
     keyed: bool = True
     lateness: int = 0  # ms
     late: OutputTag | None = None  # where late values go
-    early: int = 0  # ms between early results; 0: there are none
-    join: Join | None = None  # of a window join, whose values are pairs of their stream, 0 or 1, and themselves
+    early: int = 0  # ms between early results, or 0 if there are none
+    join: Join | None = None  # set for a window join, whose values are pairs of a side (0 or 1) and a value
 
 
 class Occasion(NamedTuple):
-    """Why a window gives a result."""
+    """Why a window emits a result."""
 
     revision: bool = False
-    optional: bool = False  # it gives this revision only because of its lateness or its early results
+    optional: bool = False  # the revision is due only to allowed lateness or early results
     early: bool = False
     replaces: Sequence[tuple[int, int]] = ()  # sessions
 
@@ -75,12 +75,13 @@ FIRST = Occasion()
 
 
 class WindowOperator(Builtin):
-    """The state of a key has parts, which are slices, sessions or blocks.
+    """The base of window operators. The state of a key consists of parts, which are slices, sessions or blocks.
 
-    A window *fires* when the watermark reaches its last ms, and is *closed* when the watermark has passed its lateness too. It is
-    *given up*, and its content dropped, when the horizon has come as far. Between the last two, records revise its result.
+    A window *fires* when the watermark reaches its last ms. It is *closed* when the watermark has also passed its allowed
+    lateness. It is *given up*, and its content is dropped, when the horizon has passed that time too. Between closing and giving
+    up, records revise its result.
 
-    Provisional inputs are in no part until they are final. Results are computed from both."""
+    Provisional inputs are added to a part only once they are final. Results are computed from the parts and those inputs."""
 
     _fields: int  # the kind of its parts
 
@@ -136,7 +137,7 @@ class WindowOperator(Builtin):
             self._function.close()
 
     def __call__(self, *args: Any, **named: Any) -> Any:
-        """The decorated function itself, for tests of it."""
+        """Calls the decorated function, for unit tests."""
         return self.__wrapped__(*args, **named)  # type: ignore[attr-defined]
 
     # Values
@@ -165,7 +166,7 @@ class WindowOperator(Builtin):
         raise NotImplementedError
 
     def take_times(self, times: Sequence[int]) -> None:
-        """Takes those of the values that come next, for `quick`. One with a label has the lowest one."""
+        """Receives the timestamps of the next values, for `quick`. A value with a label has the lowest possible timestamp."""
         self._next_time = iter(times).__next__
 
     def _own_time(self) -> int:
@@ -183,7 +184,7 @@ class WindowOperator(Builtin):
         return handle if self._former is None else after_converting
 
     def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
-        """Returns what handles values where one that is in time changes nothing but an accumulator."""
+        """Returns a fast handler for the case in which an on-time value changes nothing but an accumulator."""
         return take
 
     def reads_values(self) -> bool:
@@ -206,25 +207,27 @@ class WindowOperator(Builtin):
         try:
             changes = self._changes(entries, values, times, span)
         except USER_CODE:
-            return False  # the error comes again with the record that it is about
+            return False  # the error recurs later, with the record that causes it
         if changes is not None:
             self._apply(changes, values, times)
         return changes is not None
 
     def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
-        """Computes what values change, for `_apply`, and changes nothing yet. None: they have to come one by one."""
+        """Computes the changes that values cause, for `_apply`, without making them. Returns None if the values must be handled
+        one by one.
+        """
         return None
 
     def _apply(self, changes: list[Any], values: list[Any], times: Sequence[int]) -> None:
-        """Makes the changes. Nothing in it can fail."""
+        """Applies the changes. Nothing here can fail."""
 
     def _has_room(self, entries: Iterable[Entry], parts: int) -> bool:
-        """Reports whether each of the keys can have as many more parts of numbers, and still be far below the limit."""
+        """Reports whether each key can have this many more numeric parts, and still be far below the size limit."""
         most = max(map(len, filter(None, map(attrgetter("value"), entries))), default=0) + parts
         return most * (self._format.head_bytes + NUMBER_BYTES * len(self._plan.aggregates)) <= self._table.most() // 2
 
     def _now(self) -> int:
-        """Returns the time that counts for the current value."""
+        """Returns the time that assigns the current value to its windows."""
         if not self._event:
             return self._time.processing_time()
         time = self._time.timestamp()
@@ -233,7 +236,7 @@ class WindowOperator(Builtin):
         return time
 
     def _reached(self) -> int:
-        """Returns the newest ms that is over."""
+        """Returns the newest ms that has fully passed."""
         return self._time.reached if self._event else self._time.processing_time() - 1
 
     def _given_up(self, last: int, reached: int) -> bool:
@@ -256,7 +259,7 @@ class WindowOperator(Builtin):
         return self._add(value, held)
 
     def _keep(self, held: Parts, grown: Any) -> None:
-        """Keeps the parts of the key, in which one accumulator has `grown`, unless they have become too large."""
+        """Stores the parts of the key, in which one accumulator has `grown`, unless they have become too large."""
         self._table.put(self._table.current, held)
         if type(grown) not in SMALL or len(held) > MOST_KEPT:
             self._check_size(held, grown)
@@ -266,7 +269,7 @@ class WindowOperator(Builtin):
             self._table.check(self._table.current, self._table.most())
 
     def _estimate(self, held: Parts, like: Any) -> int:
-        """Returns the bytes of the parts if all their accumulators were like one."""
+        """Estimates the size of the parts, assuming that all accumulators are as large as the given one."""
         size = sum(map(_size, like)) if self._plan.names else _size(like)
         return len(held) * (self._format.head_bytes + size)
 
@@ -282,7 +285,9 @@ class WindowOperator(Builtin):
             self._wake_early(EARLY)
 
     def _wake_early(self, name: str) -> None:
-        """Each result reads all provisional inputs, so many of them make early results rarer. Doubling keeps the timers few."""
+        """Sets the timer for the next early results. Each result reads all provisional inputs, so many inputs make early results
+        rarer. Doubling the interval keeps the timers few.
+        """
         now, every = self._time.processing_time(), self._plan.early
         while self._inputs.exist and every < self._inputs.count() // INPUTS_PER_SECOND * 1000:
             every *= 2
@@ -295,7 +300,9 @@ class WindowOperator(Builtin):
     # Provisional inputs
 
     def _take_labeled(self, value: Any, time: int, label: Label) -> None:
-        """Takes a value that follows from a provisional or revised result. Without event time, each new result counts."""
+        """Handles a value that derives from a provisional or revised result. Without event time, each new result counts as a
+        value.
+        """
         if label.stamp is not None and self._event and self._admits(time):
             self._take_provisional(value, time, label)
         elif label.revision and (label.stamp is None or self._event) and not self._skips(time):
@@ -304,7 +311,9 @@ class WindowOperator(Builtin):
             self._take(value, time)
 
     def _take_provisional(self, value: Any, time: int, label: Label) -> None:
-        """Keeps a value apart, in the place of its earlier versions. One that cannot be kept is taken as final."""
+        """Stores a provisional value separately, replacing its earlier versions. A value that cannot be stored is treated as
+        final.
+        """
         had = self._has_inputs(time)
         admitted = self._inputs.admit(label, time)
         if admitted.late:
@@ -359,7 +368,7 @@ class WindowOperator(Builtin):
         return False
 
     def _admits(self, time: int) -> bool:
-        """Reports whether a value of a time would be in a window that is not given up."""
+        """Reports whether a value with this timestamp belongs to a window that is not given up."""
         raise NotImplementedError
 
     def _has_inputs(self, time: int) -> bool:
@@ -367,18 +376,18 @@ class WindowOperator(Builtin):
         return False
 
     def _inputs_changed(self, time: int, had: bool) -> None:
-        """Sees to the results of a time whose provisional inputs have changed. `had` says whether that time had any before."""
+        """Updates the results for a timestamp whose provisional inputs have changed. `had` says whether it had any before."""
 
     def _fold(self, kept: Input) -> None:
-        """Adds a provisional input for good, which changes no result."""
+        """Adds a provisional input to the accumulators permanently. This changes no result."""
 
-    # Results. Each comes with the accumulators of its parts, and the places between which its values are.
+    # Results. Each method gets the accumulators of the window's parts, and the range of positions of its values.
 
     def _result(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> None:
         self._run(self._operator, self._describe, self._compute, window, parts, start, end)
 
     def _emitter(self, window: TimeWindow) -> Callable[[list[Any]], None]:
-        """Returns what does the work of `_result` for a window whose timers fire, in a program that undoes no unit."""
+        """Returns a faster `_result` for a window whose timers fire, in a program that never undoes a unit."""
         if self._function is not None or not self._accumulators.combines or self._plan.names:
             return lambda parts: self._result(window, parts, *window)
         whole: Any = sum if self._accumulators.only_counts else self._accumulators.whole
@@ -422,7 +431,7 @@ class WindowOperator(Builtin):
         return REVISION
 
     def _withdraw(self, start: int, end: int) -> None:
-        """Takes back the results that a window has given so far."""
+        """Withdraws the results that a window has emitted so far."""
         self._results.withdraw((start, end, 0, 0), end - 1)
 
     def _note_revision(self, window: TimeWindow) -> None:
@@ -530,17 +539,17 @@ class WindowOperator(Builtin):
         if self._event:
             Builtin._wake(self, at if at > reached else at + self._grace, END_OF_TIME if at <= reached else reached)
         else:
-            self._time.set_timer(TimeDomain.PROCESSING_TIME, at + 1, "")  # the clock has to be behind the ms
+            self._time.set_timer(TimeDomain.PROCESSING_TIME, at + 1, "")  # the clock has to pass this ms
 
     def _over(self, held: Parts, at: int) -> None:
-        """Emits the windows whose last ms this is, and tidies up."""
+        """Emits the windows that end with this ms, and cleans up."""
 
     def _passed(self, held: Parts) -> None:
-        """Takes a timer of data time."""
+        """Handles a timer of data time."""
         self._tidy(held, self._time.reached)
 
     def _tidy(self, held: Parts, reached: int) -> None:
-        """Drops what is given up, and sets the timers for what is left. Everything up to `reached` has fired."""
+        """Drops the parts that are given up, and sets the timers for the rest. All windows up to `reached` have fired."""
 
     def _revise(self, held: Parts, name: str) -> None:
         """Emits a pending revision."""
@@ -551,7 +560,7 @@ class WindowOperator(Builtin):
     # State of earlier releases
 
     def _convert(self) -> bool:
-        """Moves what the key has in the former state to today's, and reports whether there was anything."""
+        """Moves the key's data from the former state to the current one, and reports whether there was any."""
         former: Any = self._former
         if former.table.current.value is None:
             return False
@@ -567,5 +576,5 @@ class WindowOperator(Builtin):
         return True
 
     def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
-        """Fills in the former parts, and sets their timers. Nothing was over from `timer` on."""
+        """Adds the parts from the former state, and sets their timers. No time from `timer` on had passed."""
         raise NotImplementedError

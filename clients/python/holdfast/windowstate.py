@@ -1,5 +1,5 @@
-"""What an operator keeps of the windows of a key: one value with all that are open, and their values one by one where a function
-wants to see them. All clients store them in this form (docs/protocol.md, 16)."""
+"""The stored windows of a key. One value holds all open windows. Their values are also stored individually if a function needs to
+see them. All clients use this format (docs/protocol.md, 16)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from .workingcopy import Table, WorkingCopy
 
 _PLACE = struct.Struct(">QQ")
 SIGN = 1 << 63
-SLICE, SESSION, BLOCK = 1, 2, 4  # the kinds of parts, by how many numbers stand before their accumulators
+SLICE, SESSION, BLOCK = 1, 2, 4  # the kinds of parts, by the count of numbers before their accumulators
 NUMBERS = {"int64": "q", "float64": "d"}  # accumulators that need no length, as struct names them
 
 
@@ -27,9 +27,9 @@ class Parts(dict[int, Any]):
     block of counted values is (end, first time, last time, accumulator)."""
 
     changed: frozenset[int] = frozenset()
-    """The parts that early results have not had yet, and the closed sessions whose revision is pending."""
+    """The parts that have changed since the last early results, and the closed sessions whose revision is pending."""
     notes: tuple[tuple[int, int], ...] = ()
-    """The sessions whose results were put out and are replaced by the next result of the session around them."""
+    """The sessions whose emitted results will be replaced by the next result of the session that contains them."""
 
     def copy(self) -> Parts:
         made = Parts(self)
@@ -43,7 +43,8 @@ class PartFormat:
 
         start * 2 + changed | end, not of slices | first and last time, of blocks | accumulator
 
-    An accumulator that is no number follows its length in 4 bytes. A note is a session with its start and end swapped."""
+    An accumulator that is not a number is preceded by its length, in 4 bytes. A note is a session with its start and end swapped.
+    """
 
     def __init__(self, fields: int, accumulators: Codec) -> None:
         self._fields, self._codec, self._number = fields, accumulators, accumulators.name in NUMBERS
@@ -113,7 +114,7 @@ class WindowState:
         self.table = table
 
     def get(self) -> dict[int, Any]:
-        """Returns what is held by now, by the starts of slices or sessions."""
+        """Returns the current parts, by the starts of their slices or sessions."""
         return dict(self.table.current.value or ())
 
     def to_change(self) -> Parts:
@@ -125,8 +126,9 @@ class WindowState:
 
 
 def former_windows(data: bytes) -> tuple[int | None, dict[int, Any], list[int]]:
-    """Reads a value of the state `windows`, which earlier releases wrote as msgpack. Returns the last ms of what the key's only
-    timer was set for, or for windows by count the number of values; the parts; and those that early results have not had."""
+    """Decodes a value of the state `windows`, which earlier releases wrote as msgpack. Returns three things: the last ms for
+    which the key's only timer was set (for count windows, the number of values), the parts, and the parts that have changed since
+    the last early results."""
     held = decode(data)
     if len(held) == 3:
         timer, start, part = held
@@ -139,8 +141,8 @@ Declare = Callable[[MapStateDescriptor], MapState[bytes, Any]]
 
 
 class Values:
-    """Values of a key by their times, and then by their numbers, as entries of a map. Without a type each is wrapped in a list,
-    since None would be no entry."""
+    """Stores the values of a key as entries of a map, ordered by time and then by number. Without a type, each value is wrapped
+    in a list, because None would mean no entry."""
 
     def __init__(self, declare: Declare, type_: Any, name: str = "window-values") -> None:
         self._map = declare(MapStateDescriptor(name, type_, key_type=bytes))
@@ -151,7 +153,8 @@ class Values:
         return self._map is not None
 
     def append(self, time: int, value: Any, first: int = 0) -> int:
-        """Adds one behind those of the same time, and returns its number. Numbers count from `first` on: 0 or SIGN."""
+        """Adds a value after the others with the same time, and returns its number. Numbers start at `first`, which is 0 or SIGN.
+        """
         last = self._map._ordered().last(_place(time, first), _place(time, first + SIGN - 1))
         number = first if last is None else _time_and_number(last)[1] + 1
         self.add(time, number, value)
@@ -166,14 +169,14 @@ class Values:
         return max((_time_and_number(last)[1] % SIGN + 1 for last in lasts if last is not None), default=0)
 
     def add(self, time: int, number: int, value: Any) -> None:
-        """`number` tells it from others of the same time."""
+        """Adds a value. `number` distinguishes it from others with the same time."""
         if self._typed:
             self._map.put(_place(time, number), value)
         else:
             _wrapped(self._map.put, value, _place(time, number))
 
     def encode(self, value: Any) -> bytes:
-        """Returns a value as the state would have it."""
+        """Encodes a value as the state would store it."""
         return self._map._to_bytes(value) if self._typed else _wrapped(self._map._to_bytes, value)  # type: ignore[no-any-return]
 
     def decode(self, data: bytes) -> Any:
@@ -184,12 +187,12 @@ class Values:
         return _place(time, number) in self._map._ordered()
 
     def has(self, start: int, end: int) -> bool:
-        """Reports whether there is a value from one time on and before another."""
+        """Reports whether there is a value in a half-open range of time."""
         first = self.first_time(start)
         return first is not None and first < end
 
     def places(self, start: int, end: int) -> list[tuple[int, int]]:
-        """Returns the times and numbers of the values from one time on and before another."""
+        """Returns the times and numbers of the values in a half-open range of time."""
         return list(map(_time_and_number, self._map._ordered().between(_place(start), _place(end))))
 
     def get(self, time: int, number: int) -> Any:
@@ -197,7 +200,7 @@ class Values:
         return value if self._typed else value[0]
 
     def items(self, start: int, end: int) -> list[tuple[int, int, Any]]:
-        """Returns the values from one time on and before another, with their times and numbers."""
+        """Returns the values in a half-open range of time, with their times and numbers."""
         found, get = [], self._map.get
         for key in self._map._ordered().between(_place(start), _place(end)):
             (time, number), value = _PLACE.unpack(key), get(key)
@@ -205,8 +208,7 @@ class Values:
         return found
 
     def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[Any]:
-        """Returns the same values alone, in the order of their times or of their numbers. `aside` has further ones with their
-        times."""
+        """Returns only the values in that range, ordered by time or by number. `aside` holds further values with their times."""
         if not (by_number or aside):
             held: list[Any] = list(map(self._map.get, self._map._ordered().between(_place(start), _place(end))))
             return held if self._typed else [value[0] for value in held]
@@ -220,7 +222,7 @@ class Values:
         return [value for _, value in sorted(timed, key=lambda pair: pair[0])]
 
     def first_time(self, start: int | None = None) -> int | None:
-        """Returns the time of the earliest value, of all or from some time on."""
+        """Returns the time of the earliest value, optionally at or after a given time."""
         found = self._map._ordered().first(b"" if start is None else _place(start))
         return None if found is None else _PLACE.unpack(found)[0] - SIGN
 
@@ -230,7 +232,7 @@ class Values:
         return None if found is None else _time_and_number(found)
 
     def remove(self, start: int, end: int) -> None:
-        """Removes the values from one time on and before another."""
+        """Removes the values in a half-open range of time."""
         self._map._remove_between(_place(start), _place(end))
 
     def remove_one(self, time: int, number: int) -> None:
@@ -245,7 +247,7 @@ class Values:
 
 
 def _wrapped(call: Callable[..., Any], value: Any, *before: Any) -> Any:
-    """Gives a value without a declared type to a method of its state."""
+    """Passes a value without a declared type, wrapped in a list, to a method of its state."""
     if hasattr(value, "_fields"):
         raise StateError(f"a {type(value).__name__} would come back as a tuple; {_hint(value)}")
     try:
@@ -257,7 +259,7 @@ def _wrapped(call: Callable[..., Any], value: Any, *before: Any) -> Any:
 
 
 def _hint(value: Any) -> str:
-    return f"say which type the values have: returns({type(value).__name__}) on the stream, before key_by"
+    return f"declare the type of the values: returns({type(value).__name__}) on the stream, before key_by"
 
 
 def _place(time: int, number: int = 0) -> bytes:
@@ -280,7 +282,7 @@ def wrapped_sides(types: tuple[Any, Any]) -> list[str]:
 
 
 class BothSides:
-    """The values of two streams in the same windows. Each is a pair of its stream, 0 or 1, and itself."""
+    """The values of two streams in the same windows. Each is a pair of its side (0 or 1) and the value."""
 
     def __init__(self, declare: Declare, types: tuple[Any, Any]) -> None:
         self._sides = [Values(declare, type_, name) for type_, name in zip(types, SIDES)]

@@ -1,4 +1,4 @@
-"""Keyed state in memory: what is missing becomes sections of a Get, what changed becomes sections of flushes."""
+"""Keyed state in memory. Missing keys become sections of a Get, and changes become sections of flushes."""
 
 from __future__ import annotations
 
@@ -22,21 +22,21 @@ from .undo import Undo
 
 PUT, DELETE, APPEND = pb.FLUSH_OP_PUT, pb.FLUSH_OP_DELETE, pb.FLUSH_OP_APPEND
 MAP_PUT, MAP_DELETE = pb.FLUSH_OP_MAP_PUT, pb.FLUSH_OP_MAP_DELETE
-OPERATION_BYTES = 6  # what an operation counts beside its key and value (10)
-ENTRY_BYTES = 150  # what a key and a value take in a dict beside their bytes, about
+OPERATION_BYTES = 6  # the overhead of an operation in a flush (10)
+ENTRY_BYTES = 150  # the approximate overhead of a key and a value in a dict
 PACKED = 1024  # entries that become columns at a time, so that they are fetched from memory once
-REMOVED_BYTES = 32 << 10  # bound of the operand of one MAP_DELETE
-OPERAND_BYTES = 64 << 10  # of other operands on a list or map that may be large
-PROBED_KEYS = 4096  # that the node is asked for although the state is said to have begun empty
-DIVIDED: Any = object()  # in place of a large list or map, which is read by entry
+REMOVED_BYTES = 32 << 10  # the size limit of the operand of one MAP_DELETE
+OPERAND_BYTES = 64 << 10  # the size limit of other operands on a list or map that may be large
+PROBED_KEYS = 4096  # keys that are still fetched although the state is said to have begun empty
+DIVIDED: Any = object()  # stands for a large list or map, which is read entry by entry
 
 Columns = tuple[bytes, list[int], bytes]
 """Operations, and the lengths and bytes of their operands."""
 
 
 class Entry(msgspec.Struct, eq=False, gc=False):
-    """What is known of a key: the value as it is held, None where it is absent; of a list or a map also what changed of it,
-    as (replaced, parts); and the generation of its newest change.
+    """The working copy's data for one key. It holds the value in its held form, or None if the key is absent, and the generation
+    of its newest change. For a list or a map, it also holds the changes, as (replaced, parts).
 
     The garbage collector neither counts nor visits entries, so a value must not refer to its entry or to its table."""
 
@@ -47,7 +47,7 @@ class Entry(msgspec.Struct, eq=False, gc=False):
 
 
 class DividedEntry(Entry, gc=True):
-    """The entry of a large list or map, whose pages do refer to it."""
+    """The entry of a large list or map. Its pages refer back to it, so the garbage collector has to track it."""
 
 
 class NoEntry:
@@ -66,7 +66,7 @@ NO_ENTRY: Any = NoEntry()
 class Values:
     """How a plain value is held and flushed: as it is, or with a TTL after its time."""
 
-    key_room = 0  # what keys may have beside those of the stream
+    key_room = 0  # how much longer its keys may be than the stream's keys
 
     def __init__(self, codec: Codec, timed: bool = False) -> None:
         self.codec, self.timed = codec, timed
@@ -90,7 +90,7 @@ class Values:
         return [self._timed(cell) if there else None for there, cell in zip(found, split(lengths, data))]
 
     def size(self, held: Any) -> int:
-        """The bytes of a value, as nodes count them."""
+        """Returns the size of a value, as nodes count it."""
         if self.timed and held is not None:
             held = held[1]
         return 0 if held is None else self.codec.pack([held])[0][0]
@@ -100,15 +100,15 @@ class Values:
 
 
 class Parts:
-    """How lists and maps are held and flushed, by what changed of them."""
+    """How lists and maps are held, and how their changes are flushed."""
 
     no_parts: Any  # makes an empty change
-    divided: Any  # makes what is held of a large one
+    divided: Any  # creates the held form of a large list or map
     key_room = 0
 
     def __init__(self, codec: Codec, timed: bool = False) -> None:
         self.codec, self.timed = codec, timed
-        self.most = 1 << 62  # bytes of an operand, about
+        self.most = 1 << 62  # the approximate size limit of an operand
 
     def columns(self, entries: list[Entry]) -> tuple[list[Entry], Columns]:
         operations = [(entry, op, operand) for entry in entries for op, operand in self.operations(*entry.change)]
@@ -133,7 +133,7 @@ class Parts:
 
 
 class Elements(Parts):
-    """A list is held as (time, element) pairs; a change is what was added, or the whole."""
+    """A list is held as (time, element) pairs. A change is either the added elements or the whole list."""
 
     no_parts, divided = list, DividedList
 
@@ -158,7 +158,7 @@ class Elements(Parts):
 
 
 class Entries(Parts):
-    """A map is held as a dict from encoded keys to (time, value) pairs; a change has None for what was removed."""
+    """A map is held as a dict from encoded keys to (time, value) pairs. In a change, None marks a removed key."""
 
     no_parts, divided = dict, DividedMap
 
@@ -191,7 +191,7 @@ class Entries(Parts):
 
 
 class Table:
-    """The working copy of one named state. Changes of one generation leave together."""
+    """The working copy of one named state. Changes of one generation are flushed together."""
 
     __slots__ = (
         "name", "state_id", "kind", "keys", "entries", "current", "batch", "found", "dirty", "generation", "acknowledged", "seen",
@@ -202,14 +202,14 @@ class Table:
         self.name, self.state_id, self.kind, self.keys, self.copy = name, state_id, kind, keys, copy
         if copy.divides and isinstance(kind, Parts):
             kind.most = OPERAND_BYTES
-        self.entries: dict[Any, Any] = {}  # a subclass would take half as long again to find a key
-        self.current: Any = NO_ENTRY  # that of the record in hand
+        self.entries: dict[Any, Any] = {}  # a subclass would take 50 % longer to find a key
+        self.current: Any = NO_ENTRY  # the entry of the current record
         self.hand({})
         self.dirty: list[Entry] = []
         self.generation, self.acknowledged = 1, 0
         self.seen, self.seen_bytes = 1, 0
-        self.sizes: dict[Any, int] = {}  # upper bounds for lists and maps that are bounded as a whole, by their keys
-        self.undo: Undo | None = None  # is told of changes inside values, where a record may be undone
+        self.sizes: dict[Any, int] = {}  # by key, upper bounds on lists and maps whose total size is limited
+        self.undo: Undo | None = None  # records changes inside values, if a record may be undone
 
     def put(self, entry: Entry, value: Any) -> None:
         """Replaces a plain value."""
@@ -228,7 +228,9 @@ class Table:
                 dirty.append(entry)
 
     def change(self, entry: Entry, replaced: Any = None) -> Any:
-        """What changed of a list or a map in this generation, to be added to; or its replacement by other parts."""
+        """Returns the changes of a list or a map in this generation, for the caller to add to. It can also replace the value with
+        other parts.
+        """
         begun = entry.generation == self.generation
         if not begun:
             entry.generation = self.generation
@@ -240,18 +242,20 @@ class Table:
         return entry.change[1]
 
     def find(self, keys: Sequence[Any]) -> Sequence[Any]:
-        """The entries of keys, None for those that are missing. This waits for memory. A text keeps its hash, and with all
-        hashes made before, the loop is so short that a processor looks for several keys at a time."""
+        """Returns the entries of keys, with None for missing ones. This is bound by memory latency. Strings cache their hashes,
+        and with all hashes computed first, the loop is so short that the CPU looks up several keys at a time."""
         if self.keys.known_type is not int:
             deque(map(hash, keys), 0)
         return list(map(self.entries.get, keys))
 
     def hand(self, batch: dict[Any, Entry]) -> None:
-        """Takes the entries of a KeyedBatch in hand, by their keys without a key group."""
+        """Makes the entries of a KeyedBatch current, by their keys without a key group."""
         self.batch, self.found = batch, (list(batch), list(batch.values()))
 
     def entries_of(self, keys: Iterable[Any]) -> list[Entry]:
-        """The entries of keys of the current batch, as the program knows them. Mostly it wants all, in their order."""
+        """Returns the entries for keys of the current batch, given in the program's form. Usually the program asks for all keys,
+        in order.
+        """
         wanted = list(keys)
         if wanted != self.found[0]:
             try:
@@ -262,7 +266,7 @@ class Table:
         return self.found[1]
 
     def load(self, keys: list[Any], held: list[Any], size: int, divided: bool = False) -> None:
-        """Fills what is absent still (5.3). `divided`: some of it is read by entry."""
+        """Fills the entries that are still missing (5.3). `divided` says that some of them are read entry by entry."""
         entries = self.entries
         for key, value in zip(keys, held):
             if key in entries:
@@ -275,9 +279,9 @@ class Table:
         self.seen, self.seen_bytes = self.seen + len(keys), self.seen_bytes + size
 
     def check(self, entry: Entry, most: int) -> None:
-        """Refuses a value that is larger than the cluster takes."""
+        """Rejects a value that exceeds the cluster's size limit."""
         if self.copy.divides and isinstance(self.kind, Parts):
-            return  # only each of its parts is bounded, and that shows when it leaves
+            return  # only its parts are limited, and they are checked when they are flushed
         self.check_size(entry, self.kind.size(entry.value), max(most, self.pieced_bytes()))
 
     def check_size(self, entry: Entry, size: int, most: int, what: str = "the value") -> None:
@@ -287,23 +291,23 @@ class Table:
             raise TooLargeError(f"{of} would have {size} bytes, at most {most} are allowed: keep less in one value")
 
     def grow(self, entry: Entry, added: int) -> None:
-        """Refuses a list or map that has grown too large, where the cluster bounds it as a whole. Its size is only computed when
-        all that was added since the last time could be too much."""
+        """Rejects a list or map that has grown too large, if the cluster limits its total size. The size is computed only when
+        the additions since the last check could exceed the limit."""
         size = self.sizes.get(entry.key, self.copy.value_bytes) + added
         if size > self.copy.value_bytes:
             self.check_size(entry, size := self.kind.size(entry.value), self.copy.value_bytes)
         self.sizes[entry.key] = size
 
     def most(self) -> int:
-        """The bytes that a value may have, or a part of a list or map."""
+        """Returns the size limit of a value, or of a part of a list or map."""
         return max(self.copy.value_bytes, self.pieced_bytes())
 
     def pieced_bytes(self) -> int:
-        """What a value may have that comes in pieces; 0: none may."""
+        """Returns the size limit of a value that is sent in pieces, or 0 if pieces are not allowed."""
         return self.copy.pieced_bytes if isinstance(self.kind, Values) and not self.kind.timed else 0
 
     def bytes(self, entries: int) -> int:
-        """What as many entries take in memory, about."""
+        """Returns the approximate memory use of a number of entries."""
         return entries * (ENTRY_BYTES + self.seen_bytes // self.seen)
 
 
@@ -312,7 +316,9 @@ Missing = list[tuple[Table, Iterable[Any]]]
 
 
 class Changes:
-    """Changes of one state and key group on their way out. `pack` makes columns of them before anything changes again."""
+    """The changes of one state and key group that are being flushed. `pack` encodes them as columns before anything changes
+    again.
+    """
 
     def __init__(self, table: Table, group: int | None, entries: list[Entry], generation: int) -> None:
         self.table, self.group, self.generation, self._entries, self._taken = table, group, generation, entries, 0
@@ -334,7 +340,7 @@ class Changes:
         self._entries = []
 
     def _cut_values(self, most: int) -> None:
-        """Makes several operations of one with a value that is larger (5.14)."""
+        """Splits an operation with a large value into several operations (5.14)."""
         ops, lengths, keys, key_lengths, at = bytearray(), [], bytearray(), [], 0
         for op, length, key_length in zip(self._ops, self._lengths, self._key_lengths):
             for begin in range(0, max(length, 1), most):
@@ -346,7 +352,7 @@ class Changes:
         self._ops, self._lengths, self._keys, self._key_lengths = bytes(ops), lengths, bytes(keys), key_lengths
 
     def _columns(self, entries: list[Entry]) -> tuple[bytes, bytes, bytes, list[int], list[int]]:
-        """Operations, values, keys, and the lengths of both."""
+        """Returns the columns: operations, values, keys, and the lengths of values and keys."""
         table = self.table
         try:
             entries, (ops, lengths, values) = table.kind.columns(entries)
@@ -357,7 +363,7 @@ class Changes:
         return ops, values, data, lengths, key_lengths
 
     def take(self, room: int, first: bool) -> tuple[pb.FlushSection | None, int]:
-        """What fits into `room` bytes, at least one operation if it is the `first` of a frame, and its size."""
+        """Returns the operations that fit into `room` bytes, and their size. The `first` of a frame always has at least one."""
         i, key_ends, ends = self._taken, self._key_ends, self._ends
 
         def size(j: int) -> int:
@@ -386,7 +392,7 @@ def check_size(what: str, lengths: list[int], limit: int, table: Table) -> None:
 
 
 class Request:
-    """One Get: the keys of some tables, and how far the answer has come."""
+    """One Get: the keys of some tables, and how much of the answer has arrived."""
 
     def __init__(self) -> None:
         self.sections: list[pb.KeySection] = []
@@ -400,7 +406,7 @@ class Request:
         self.filled.append(0)
 
     def restart(self) -> None:
-        """The question is asked again; what was filled stays."""
+        """Prepares to send the request again. Entries that were already filled keep their values."""
         self.filled = [0] * len(self.asked)
 
     def fill(self, answer: pb.Values) -> None:
@@ -409,7 +415,7 @@ class Request:
             i = self.filled[section.section]
             held = table.kind.load(section.found, list(section.value_lengths), section.values)
             if len(held) != len(section.value_lengths) or i + len(held) > len(keys):
-                raise ValueError(f"the answer of state {table.name!r} does not fit its question")
+                raise ValueError(f"the node's answer for state {table.name!r} does not match the request")
             self.filled[section.section] += len(held)
             table.copy.from_empty &= not any(section.found)
             divided = 2 in section.found
@@ -445,13 +451,13 @@ class WorkingCopy:
 
     def __init__(self, max_bytes: int, co_partitioned: bool, divides: bool = False) -> None:
         self.max_bytes, self.co_partitioned, self.divides = max_bytes, co_partitioned, divides
-        self.value_bytes = 1 << 62  # the largest value, or part of a list or map, that the cluster takes
+        self.value_bytes = 1 << 62  # the cluster's size limit for a value, or a part of a list or map
         self.arrivals = 0  # the number of the newest value that a window keeps in the order of arrival
         self.pieced_bytes = 0  # the largest value that may come in pieces
-        self.pieced: list[tuple[Table, Entry]] = []  # whose values are still to be read in pieces
+        self.pieced: list[tuple[Table, Entry]] = []  # entries whose values still have to be read in pieces
         self.read_part: Callable[[Table, Entry, bytes, bool], bytes | None] = lambda *_: None
         self.tables: list[Table] = []
-        self.before_take: list[Callable[[], None]] = []  # each puts changes that it has held back into its table
+        self.before_take: list[Callable[[], None]] = []  # each writes its held-back changes into its table
         self.from_empty = False  # the state began empty, nothing was evicted, and no answer of the node has had a value
         self._asked = 0  # keys
         self._evict_at = max_bytes
@@ -459,16 +465,16 @@ class WorkingCopy:
         self._last_ms = 0
 
     def now(self) -> int:
-        """The host's clock as far as it is known, in ms since 1970 (5.10). It never goes back."""
+        """Returns the host's clock as far as it is known, in ms since 1970 (5.10). It never goes back."""
         self._last_ms = max(self._last_ms, self.host_ms())
         return self._last_ms
 
     def host_ms(self) -> int:
-        """The same as it was last heard, which may be earlier than before."""
+        """Returns the host's clock as it was last reported, which may be earlier than before."""
         return _monotonic_ms() + self._clock
 
     def arrival(self) -> int:
-        """Returns a number above those of all values before, also of earlier attempts: the clock is in its upper bits."""
+        """Returns a number above the numbers of all earlier values, even from earlier attempts. Its upper bits hold the clock."""
         self.arrivals = max(self.arrivals + 1, self.now() << 20)
         return self.arrivals
 
@@ -485,20 +491,20 @@ class WorkingCopy:
             write()
 
     def take(self) -> list[Changes]:
-        """Takes everything that changed, to be packed before anything changes again."""
+        """Takes all changes, which must be packed before anything changes again."""
         self.write_held_back()
         taken = []
         for table in self.tables:
             if table.dirty:
                 parts = self._by_group(table.dirty, lambda entry: entry.key)
-                # Acknowledgements come in order: the last part tells of the generation.
+                # Acknowledgements arrive in order, so the last part stands for the generation.
                 generations = [0] * (len(parts) - 1) + [table.generation]
                 taken += [Changes(table, group, part, n) for (group, part), n in zip(parts, generations)]
                 table.dirty, table.generation = [], table.generation + 1
         return taken
 
     def _by_group(self, items: list[Any], key_of: Callable[[Any], Any]) -> list[tuple[int | None, list[Any]]]:
-        """Co-partitioned keys are pairs of their key group and the key (4.5)."""
+        """Groups keys by key group. Co-partitioned keys are pairs of their key group and the key (4.5)."""
         if not self.co_partitioned:
             return [(None, items)]
         groups: dict[int | None, list[Any]] = {}
@@ -507,11 +513,11 @@ class WorkingCopy:
         return list(groups.items())
 
     def has_all_keys(self) -> bool:
-        """Reports whether the node is known to have no key that is missing here."""
+        """Reports whether the node is known to have no key that the working copy lacks."""
         return self.from_empty and self._asked >= PROBED_KEYS
 
     def requests(self, missing: Missing, limits: cluster.Limits) -> Iterator[Request]:
-        """Gets for keys, none of them above the limits (5.2). Keys that the node cannot have are filled in at once."""
+        """Returns the Gets for keys, each within the limits (5.2). Keys that the node cannot have are filled in immediately."""
         absent = self.has_all_keys()
         request, room, count = Request(), limits.message_bytes // 2, limits.get_keys
         for table, wanted in missing:
@@ -538,20 +544,21 @@ class WorkingCopy:
             yield request
 
     def evict(self) -> None:
-        """Forgets older entries above the bound, but none that changed and is not acknowledged (5.5)."""
+        """Evicts older entries above the size limit, but none with an unacknowledged change (5.5)."""
         if self._bytes() <= self._evict_at:
             return
         self.from_empty = False
         for table in self.tables:
             table.sizes.clear()
-        for share in (2, 1):  # of each table the older half, and the rest only where that is not enough
+        for share in (2, 1):  # first the older half of each table, then the rest if necessary
             for table in self.tables:
                 older = islice(table.entries.values(), -(-len(table.entries) // share))
                 for entry in [entry for entry in older if entry.generation <= table.acknowledged]:
                     del table.entries[entry.key]
             if self._bytes() <= self.max_bytes:
                 break
-        self._evict_at = max(self.max_bytes, self._bytes() * 5 // 4)  # what may not go is not looked at each time
+        # so that entries that cannot be evicted are not scanned each time
+        self._evict_at = max(self.max_bytes, self._bytes() * 5 // 4)
 
     def _bytes(self) -> int:
         return sum(table.bytes(len(table.entries)) for table in self.tables)

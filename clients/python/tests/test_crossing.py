@@ -113,7 +113,7 @@ def test_what_is_held_does_not_change_with_the_value():
 
 @pytest.mark.parametrize("value, name", [(lambda: 1, "function"), (threading.Lock(), "lock"), (Line("a", threading.Lock()), "Line")])
 def test_what_pickle_does_not_take_is_refused(value, name):
-    with pytest.raises(TypeError, match=f"'make' puts out goes to other subtasks, and a {name} cannot(, because of its field .counts)?: "):
+    with pytest.raises(TypeError, match=f"'make' goes to other subtasks, but a {name} cannot be pickled(, because of its field .counts)?: "):
         Pickled("make").hold(value)
 
 
@@ -123,7 +123,7 @@ def test_values_of_a_declared_type(type_, values):
 
 
 def test_value_of_another_type_is_refused():
-    with pytest.raises(hf.StateError, match="what operator 'make' puts out has the type int, and cannot keep 'a'"):
+    with pytest.raises(hf.StateError, match="the output of operator 'make' has the type int, and cannot keep 'a'"):
         Typed("make", int).hold("a")
 
 

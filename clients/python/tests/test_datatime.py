@@ -156,7 +156,7 @@ def test_a_program_that_waits_to_retry_makes_no_cut_and_can_be_stopped(run):
 def test_strict_time_needs_nodes_that_know_it(host):
     env = hf.StreamExecutionEnvironment(host.address).enable_strict_time()
     env.from_source(hf.KafkaSource("t", {"bootstrap.servers": "localhost:1"})).print()
-    with pytest.raises(hf.JobProgramError, match="strict time, which the nodes do not know"):
+    with pytest.raises(hf.JobProgramError, match="strict time, which the nodes do not support"):
         env.execute("strict")
 
 

@@ -118,7 +118,7 @@ def test_what_cannot_go_is_refused_with_operator_and_type(run):
 
     stream = run(build, "a", streams=1).assign("source", outputs=[edge(3, "counter", "make")])
     error = stream.expect("failed").error
-    assert "what operator 'make' puts out goes to other subtasks, and a function cannot" in error.message
+    assert "the output of operator 'make' goes to other subtasks, but a function cannot be pickled" in error.message
     assert error.metadata["operator"] == "make"
 
 

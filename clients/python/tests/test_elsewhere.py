@@ -180,7 +180,7 @@ def test_json_for_others_is_plain(value, text):
 
 @pytest.mark.parametrize("value", [float("nan"), [float("inf")], {"a": object()}, lambda: 1])
 def test_what_has_no_json_is_refused_with_the_operator(value):
-    with pytest.raises(TypeError, match="the output of operator 'scorer' goes to another program, and this .* has no form in JSON"):
+    with pytest.raises(TypeError, match="the output of operator 'scorer' goes to another program, and this .* cannot be encoded as JSON"):
         Abroad("scorer", dict).hold(value)
 
 
@@ -193,5 +193,5 @@ def test_keys_have_the_type_that_is_declared():
         settled(tuple, tuple)
     env = hf.StreamExecutionEnvironment("127.0.0.1:1")
     stream = env.from_source(hf.KafkaSource("in", {"bootstrap.servers": "127.0.0.1:1"}))
-    with pytest.raises(hf.JobProgramError, match="operator 'scorer' runs in another program, which has to know the type of the keys"):
+    with pytest.raises(hf.JobProgramError, match="operator 'scorer' runs in another program, which needs the type of the keys"):
         stream.key_by(lambda value: value).elsewhere("scorer", str, str)

@@ -103,7 +103,7 @@ def with_note():
 @pytest.mark.parametrize("type_, value, told", [
     (float, Decimal("0.1"), "the Decimal Decimal('0.1') comes back as 0.1"), (float, 2**53 + 1, "the int 9007199254740993 comes back"),
     (int, Level.HIGH, "declare it with the type Level"), (bool, 5, "the int 5 comes back as True"),
-    (Order, with_note(), "Order.note is no field of its class"), (float, 3, ""), (Order, Order([1]), ""),
+    (Order, with_note(), "Order.note is not a field of its class"), (float, 3, ""), (Order, Order([1]), ""),
 ])
 def test_a_value_that_a_state_would_change_is_named_once(caplog, type_, value, told):
     keep = hf.stateful(kept=hf.ValueStateDescriptor("kept", type_))(lambda value, kept: kept.update(value))
@@ -112,5 +112,5 @@ def test_a_value_that_a_state_would_change_is_named_once(caplog, type_, value, t
 
 
 def test_the_field_that_cannot_go_to_another_subtask_is_named():
-    with pytest.raises(TypeError, match=r"a Order cannot, because of its field \.lines\[1\]\['lock'\]"):
+    with pytest.raises(TypeError, match=r"a Order cannot be pickled, because of its field \.lines\[1\]\['lock'\]"):
         Pickled("parse").hold(Order([1, {"lock": threading.Lock()}]))

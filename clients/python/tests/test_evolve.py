@@ -117,7 +117,7 @@ def test_classes_of_the_same_name():
     (dict, {"sku": "a"}, dataclass("Line", ("sku", str), ("count", int))),
 ])
 def test_new_field_without_a_default_says_what_to_do(before, value, after):
-    with pytest.raises(StateError, match=r"state 'profile': .* no field 'count', and Line no default .*migrate= \(at the key 'k'\)"):
+    with pytest.raises(StateError, match=r"state 'profile': .* no field 'count', and Line has no default .*migrate= \(at the key 'k'\)"):
         read_by(before, value, after)
     with pytest.raises(StateError, match=r"(?s)state 'profile': .*paid.*\(at the key 'k'\)"):
         read_by(Old, Old(name="a"), pydantic.create_model("New", name=(str, ...), paid=(bool, ...)))
@@ -246,7 +246,7 @@ def test_migration_that_fails_names_state_and_key():
     assert isinstance(error.value.__cause__, KeyError)
     with pytest.raises(StateError, match="state 'profile' has the type int, and cannot keep 'a'"):
         read_by(dict, {"b": "a"}, int, type_version=1, migrate=of_b, versions=True)
-    with pytest.raises(StateError, match="of version 1 of its type, and no migration from that"):
+    with pytest.raises(StateError, match="of version 1 of its type, but no migration from that"):
         read_by(float, 2.5, float, was=1, had=in_euros, type_version=2, migrate={0: in_euros})
 
 

@@ -106,9 +106,9 @@ def test_offsets_are_shown_as_the_go_client_does(env):
 
 
 @pytest.mark.parametrize("given,text", [
-    (hf.KafkaOffsetsInitializer.offsets({"words": 3}), r"given as \{\(topic, partition\): offset\}, and one is 'words': 3"),
-    (hf.KafkaOffsetsInitializer.offsets({("words", "0"): 3}), r"and one is \('words', '0'\): 3"),
-    (hf.KafkaOffsetsInitializer.offsets({("words", 0): "3"}), r"and one is \('words', 0\): '3'"),
+    (hf.KafkaOffsetsInitializer.offsets({"words": 3}), r"given as \{\(topic, partition\): offset\}, but one entry is 'words': 3"),
+    (hf.KafkaOffsetsInitializer.offsets({("words", "0"): 3}), r"but one entry is \('words', '0'\): 3"),
+    (hf.KafkaOffsetsInitializer.offsets({("words", 0): "3"}), r"but one entry is \('words', 0\): '3'"),
     (hf.KafkaOffsetsInitializer.timestamp("2026-01-31"), "a whole number of ms since 1970, but is '2026-01-31'"),
     (hf.KafkaOffsetsInitializer.timestamp(1.5), "a whole number of ms since 1970, but is 1.5"),
 ])
@@ -161,7 +161,7 @@ def test_state_that_only_the_order_of_operators_tells_apart(host, caplog, status
         host.description = None
     else:
         host.description = job.JobDescription(summary=job.JobSummary(status=status), spec=env.job_spec("two"))
-    text = 'several operators with state have no uid of their own, .*uid="counter", uid="counter-2"'
+    text = 'several operators with state have no explicit uid, .*uid="counter", uid="counter-2"'
     if refused:
         with pytest.raises(hf.JobProgramError, match=text):
             env.execute("two")

@@ -41,7 +41,7 @@ def test_keys_have_the_type_that_the_state_has(was, now, found):
         assert keys.codec.pack([before]) == again.codec.pack(held) or isinstance(was, tuple)
     else:
         for _ in range(2):  # the record comes again
-            with pytest.raises(TypeError, match=f"a key is {type(now).__name__}, and the state has .* as keys: it would not be found"):
+            with pytest.raises(TypeError, match=f"a key is {type(now).__name__}, but the stored keys are .*, so its state would not be found"):
                 again.column([now])
         assert again.column([was]) == [before]
 
@@ -53,7 +53,7 @@ def test_keys_that_were_declared_as_bytes_count_as_texts(key):
     declared.declare(type(key))
     for keys in (declared, undeclared):
         assert keys.given(keys.column([key])) == [key]
-    with pytest.raises(TypeError, match="a key is int, and the state has"):
+    with pytest.raises(TypeError, match="a key is int, but the stored keys are"):
         hf.keys.Keys("bytes").declare(int)
 
 
@@ -100,5 +100,5 @@ def test_wrong_key_names_the_state_and_the_remedy():
     for key in ([1], None, Thing()):
         with pytest.raises(TypeError, match="a key must be str"):
             hf.keys.Keys().one(key)
-    with pytest.raises(TypeError, match="a tuple with a Color cannot be a key: use what identifies that"):
+    with pytest.raises(TypeError, match="a tuple with a Color cannot be a key: use something that identifies it"):
         hf.keys.Keys().one((1, Color.RED))

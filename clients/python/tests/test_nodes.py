@@ -105,8 +105,8 @@ def test_configuration_directory_is_that_of_go(monkeypatch, platform, variables,
 
 
 @pytest.mark.parametrize("address, text", [
-    ("localhost", 'the address "localhost" has no port; host:port is needed'),
-    ("localhost:http", 'the address "localhost:http" has no port from 1 to 65535; host:port is needed'),
+    ("localhost", 'the address "localhost" has no port; write it as host:port'),
+    ("localhost:http", 'the address "localhost:http" has no port from 1 to 65535; write it as host:port'),
     ("localhost:0", 'the address "localhost:0" has no port from 1 to 65535'),
 ])
 def test_address_without_a_port_is_refused(monkeypatch, address, text):

@@ -81,14 +81,14 @@ def test_key_in_two_partitions_of_one_batch():
 def test_two_partitioners_in_a_subtask_with_half_of_the_partitions():
     placed = Placed(4, 2)
     placed.some("k", 40, java, 4)
-    with pytest.raises(Failure, match="its producers have different partitioners: the key 'k.*' is where murmur2"):
+    with pytest.raises(Failure, match="its producers have different partitioners: the key 'k.*' was placed by murmur2"):
         placed.some("x", 40, librdkafka, 4)
 
 
 def test_more_partitions():
     placed = Placed(3, 3)
     placed.some("k", 100, java, 3)
-    with pytest.raises(Failure, match="the topic has got more partitions"):
+    with pytest.raises(Failure, match="the topic has gained partitions"):
         placed.some("x", 100, java, 4)
 
 

@@ -138,7 +138,7 @@ def test_truncated_partition(fake, source, caplog, later):
     assert gap(lambda: source(broker).open(split(4, 0))) == ("truncated", 4, 2)
     accepted = source(broker).open(split(4, 0), accept_gap=True)
     read(accepted, "c", "d")
-    assert "the gap is accepted: offset 4 of t[0] is gone: the partition has lost what was read from offset 2 on" in caplog.text
+    assert "the gap is accepted: offset 4 of t[0] is gone: the partition has lost records from offset 2 on that were already read" in caplog.text
 
 
 @pytest.mark.parametrize("while_reading", [False, True])

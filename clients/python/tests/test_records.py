@@ -49,7 +49,7 @@ CASES = {
     "generator": (b"{}", lambda env, source: env.from_source(source, as_json).flat_map(users).print(), "users: KeyError: 'user'"),
     "coroutine": (b"{}", lambda env, source: env.from_source(source, as_json).map(user).print(), "user: KeyError: 'user'"),
     "key": (b'{"user": null}', lambda env, source: env.from_source(source, as_json).key_by(lambda v: v["user"]).map(str, uid="m").print(),
-            "m: TypeError: a key must be str, bytes, int, float or bool, and is NoneType"),
+            "m: TypeError: a key must be str, bytes, int, float or bool, but is NoneType"),
     "keyed": (b"{}", lambda env, source: env.from_source(source).key_by(lambda v: "k").process(keyed, uid="m").print(), "m: KeyError: 'user'"),
     "later": (b"{}", lambda env, source: env.from_source(source).key_by(lambda v: "k").map(str, uid="m").process(keyed, uid="n").print(),
               "n: KeyError: 'user'"),

@@ -69,7 +69,7 @@ def test_form_of_a_value(value, want):
 
 @pytest.mark.parametrize("value", [1j, np.complex128(1), np.timedelta64(1, "10ns"), pydantic.SecretStr("a"), object()], ids=type)
 def test_value_without_a_form_is_refused(value):
-    with pytest.raises(TypeError, match="a row has no form"):
+    with pytest.raises(TypeError, match="a row cannot contain"):
         to_row({"v": value})
 
 

@@ -192,7 +192,7 @@ def test_an_error_names_its_cause(type_, data, cause):
 
 @pytest.mark.parametrize("value, cause", [
     (Reading(1, float("nan")), "this Reading cannot be written as JSON: Out of range float"),
-    ({"a": Record("")}, "this dict cannot be written as JSON: JSON has no form for a Record"),
+    ({"a": Record("")}, "this dict cannot be written as JSON: JSON cannot represent a Record"),
 ])
 def test_what_json_has_no_form_for_is_refused(value, cause):
     with pytest.raises(ValueError, match=cause):

@@ -155,7 +155,7 @@ def test_record_that_is_too_large_is_named(fake, write):
     broker = fake()
     broker.create("small", max_message_bytes=10_000)
     sink = hf.KafkaSink("small", {"bootstrap.servers": broker.address}, AT_LEAST_ONCE)
-    with pytest.raises(Failure, match='sink sink: a record of 20000 bytes is more than the topic "small" takes; raise its max.message.bytes'):
+    with pytest.raises(Failure, match='sink sink: a record of 20000 bytes is more than the topic "small" accepts; raise its max.message.bytes'):
         write(sink, ["a", "x" * 20_000, "b"])
     with pytest.raises(Failure, match="larger than message.max.bytes, a property of the sink"):
         write(sink, ["x" * 2_000_000])
@@ -216,5 +216,5 @@ def test_a_timestamp_that_the_topic_refuses_is_named(fake, write):
     broker.create("out")
     broker.fault("Produce", 32)  # INVALID_TIMESTAMP
     sink = hf.KafkaSink("out", {"bootstrap.servers": broker.address}, AT_LEAST_ONCE)
-    with pytest.raises(Failure, match="does not take a record of the time 5000 .* message.timestamp.after.max.ms"):
+    with pytest.raises(Failure, match="does not accept a record with the time 5000 .* message.timestamp.after.max.ms"):
         write(sink, [hf.ProducerRecord("a"), hf.ProducerRecord("b", timestamp=5000)])

@@ -69,7 +69,7 @@ def test_watermark_strategy_of_a_source():
 @pytest.mark.parametrize("use, message", [
     (lambda stream: stream.flat_map(str).assign_timestamps_and_watermarks(hf.WatermarkStrategy()), "only map and filter"),
     (lambda stream: stream.map(str).set_parallelism(3).map(len).assign_timestamps_and_watermarks(
-        hf.WatermarkStrategy().with_timestamp_assigner(int)), "where its source is read"),
+        hf.WatermarkStrategy().with_timestamp_assigner(int)), "must run in the chain of its source"),
     (lambda stream: stream._env.from_source(None, hf.WatermarkStrategy()), "call assign_timestamps_and_watermarks"),
     (lambda stream: hf.WatermarkStrategy.for_bounded_out_of_orderness(5).proto(), "a timedelta"),
     (lambda stream: hf.WatermarkStrategy().with_idleness(timedelta(0)).proto(), "at least 1 ms"),

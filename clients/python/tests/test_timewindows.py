@@ -80,7 +80,7 @@ def test_a_calendar_window_has_the_moments_with_its_label(zone, unit):
         time = end
 
 
-@pytest.mark.parametrize("args, told", [(("day",), "not 'day'"), (("month", -1), "from 0 on"), (("year", timedelta(days=28)), "less than 28 days")])
+@pytest.mark.parametrize("args, told", [(("day",), "not 'day'"), (("month", -1), "at least 0"), (("year", timedelta(days=28)), "less than 28 days")])
 def test_calendar_windows_that_cannot_be_are_refused(args, told):
     with pytest.raises(JobProgramError, match=told):
         CalendarWindows.of(*args)
@@ -112,7 +112,7 @@ def test_windows_that_cannot_be_are_refused(args, told):
 
 
 def test_in_a_zone_the_size_is_a_multiple_of_the_slide():
-    with pytest.raises(JobProgramError, match="60000 ms is no multiple of 40000 ms"):
+    with pytest.raises(JobProgramError, match="60000 ms is not a multiple of 40000 ms"):
         SlidingEventTimeWindows.of(60_000, 40_000, time_zone="Europe/Berlin")
 
 

@@ -217,8 +217,8 @@ def test_windows_over_all_values():
 
 @pytest.mark.parametrize("build, told", [
     (lambda s: s.window(5), "got 5"), (lambda s: s.window(hf.TumblingEventTimeWindows), "expected windows such as"),
-    (lambda s: s.count_window(0), "number of values"), (lambda s: s.count_window(5).allowed_lateness(5), "nothing is late"),
-    (lambda s: s.window(hf.TumblingProcessingTimeWindows.of(5)).side_output_late_data(hf.OutputTag("late")), "nothing is late"),
+    (lambda s: s.count_window(0), "number of values"), (lambda s: s.count_window(5).allowed_lateness(5), "have no late records"),
+    (lambda s: s.window(hf.TumblingProcessingTimeWindows.of(5)).side_output_late_data(hf.OutputTag("late")), "have no late records"),
 ])
 def test_windows_that_cannot_be_are_refused(build, told):
     with pytest.raises(hf.JobProgramError, match=told):
