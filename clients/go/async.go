@@ -31,7 +31,7 @@ type AsyncOptions struct {
 // [Cached]. The operator starts a new chain, so IN must be a type that can be sent between subtasks: see [DataStream.Returns].
 func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN) (OUT, error), o AsyncOptions) *DataStream[OUT] {
 	if fn == nil || o.Capacity < 0 || o.Timeout < 0 || o.Retries < 0 || o.Backoff < 0 {
-		s.input().DataStream().Graph.Problem(fmt.Errorf("operator %q needs a function, and options that are not negative", uid))
+		s.input().DataStream().Graph.Problem(fmt.Errorf("operator %q needs a function, and its AsyncOptions must not be negative", uid))
 	}
 	timeout := cmp.Or(o.Timeout, time.Minute)
 	return &DataStream[OUT]{chain.Async(s.input(), uid, cmp.Or(o.Capacity, 100), func(ctx context.Context, v IN) (OUT, error) {
@@ -56,7 +56,7 @@ func within[T any](ctx context.Context, timeout time.Duration, call func(context
 	case err := <-done:
 		return result, err
 	case <-ctx.Done():
-		return none, fmt.Errorf("the call has no result after its timeout of %s: %w", timeout, ctx.Err())
+		return none, fmt.Errorf("the call did not return within its timeout of %s: %w", timeout, ctx.Err())
 	}
 }
 

@@ -317,7 +317,7 @@ func TestKinds_WhatCannotBeDeclared(t *testing.T) {
 		"no function": {func(ctx holdfast.RuntimeContext) error {
 			_, err := holdfast.GetReducingState(ctx, holdfast.ReducingStateDescriptor[string]{Name: "s"})
 			return err
-		}, `state "s": the state needs a function`},
+		}, `state "s": the state descriptor needs a function`},
 		"a type without an encoding": {func(ctx holdfast.RuntimeContext) error {
 			_, err := holdfast.GetMapState(ctx, holdfast.MapStateDescriptor[string, chan int]{Name: "s"})
 			return err

@@ -77,7 +77,7 @@ func (s *ReducingState[T]) Get() (value T, found bool, err error) { return s.val
 // Clear removes the value of the current key.
 func (s *ReducingState[T]) Clear() error { return s.value.Clear() }
 
-var errNoFunction = errors.New("the state needs a function")
+var errNoFunction = errors.New("the state descriptor needs a function")
 
 func (d ReducingStateDescriptor[T]) spec() state.Spec[T] {
 	return state.Spec[T]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}

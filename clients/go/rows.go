@@ -51,7 +51,7 @@ type Optional[T any] struct {
 // MarshalJSON implements json.Marshaler.
 func (o Optional[T]) MarshalJSON() ([]byte, error) {
 	if !o.Present {
-		return nil, errors.New("an absent holdfast.Optional has no JSON; give its field the option omitzero")
+		return nil, errors.New("an absent holdfast.Optional cannot be encoded as JSON; give its field the option omitzero")
 	}
 	return rowcodec.Append(nil, o.Value)
 }

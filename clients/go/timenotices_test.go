@@ -85,9 +85,9 @@ func TestNotices_ARowThatIsTooLate(t *testing.T) {
 	orders.SendAt(20, "a")
 	test.Watermark(30)
 	rates.SendAt(31, "a1")
-	log.expect("joined for good", 0)
+	log.expect("had become final", 0)
 	rates.SendAt(10, "a2")
-	log.expect("joined for good", 1)
+	log.expect("had become final", 1)
 }
 
 func TestNotices_ARowAfterAValueOfItsKey(t *testing.T) {

@@ -146,8 +146,8 @@ func TestBadStart_Configuration(t *testing.T) {
 		{name: "a directory", start: start{args: []string{"--config", dir}}, code: 2, want: "holdfastd: " + dir + ": it is a directory, not a file"},
 		{name: "no file", start: start{args: []string{"--config", dir + "/none"}}, code: 2, want: "holdfastd: " + dir + "/none: no such file or directory; give the path of a file, or none for the defaults"},
 		{name: "binary", start: start{args: []string{"--config", file("binary", "name: a\n\x7fELF\x00")}}, code: 2, want: "holdfastd: " + dir + "/binary:2: it is not a text file: byte 8 is neither UTF-8 nor printable; save it as plain UTF-8"},
-		{name: "100 MB", start: start{args: []string{"--config", large}}, code: 2, want: "holdfastd: " + large + ": it is larger than 1048576 bytes, which no configuration is"},
-		{name: "a device", start: start{args: []string{"--config", "/dev/zero"}}, code: 2, want: "holdfastd: /dev/zero: it is larger than 1048576 bytes, which no configuration is"},
+		{name: "100 MB", start: start{args: []string{"--config", large}}, code: 2, want: "holdfastd: " + large + ": the file is larger than 1048576 bytes, which is too large for a configuration"},
+		{name: "a device", start: start{args: []string{"--config", "/dev/zero"}}, code: 2, want: "holdfastd: /dev/zero: the file is larger than 1048576 bytes, which is too large for a configuration"},
 		{name: "a file of another user", start: start{args: []string{"--config", private}, uid: 65534}, root: true, code: 2, want: "holdfastd: " + private + ": permission denied; this user must be able to read it"},
 		{name: "a typing error", start: start{args: []string{"--config", typo}}, code: 2, want: "holdfastd: " + typo + ":1: sesion-timeout: there is no such key; did you mean session-timeout?"},
 		{name: "a variable", start: start{env: []string{"HOLDFAST_LISTN=x"}}, code: 2, want: "holdfastd: HOLDFAST_LISTN: there is no such key; did you mean HOLDFAST_LISTEN?"},
@@ -156,8 +156,8 @@ func TestBadStart_Configuration(t *testing.T) {
 		{name: "an argument", start: start{args: []string{"start"}}, code: 2, want: `holdfastd: unknown command "start" for "holdfastd"`},
 		{name: "no address", start: start{args: []string{"--listen", "here"}}, code: 2, want: `holdfastd: --listen: "here" is not host:port`},
 		{name: "no port", start: start{args: []string{"--listen", "127.0.0.1:70700"}}, code: 2, want: `holdfastd: --listen: "127.0.0.1:70700" has no port from 0 to 65535`},
-		{name: "a list without this node", start: start{args: []string{"--name", "x", "--initial-cluster", "n1=127.0.0.1:1,n2=127.0.0.1:2"}}, code: 2, want: "holdfastd: --initial-cluster: it does not have this node, whose name is x; add it, or set name to one of n1, n2"},
-		{name: "a list with a name twice", start: start{args: []string{"--initial-cluster", "n1=127.0.0.1:1,n1=127.0.0.1:2"}}, code: 2, want: "holdfastd: --initial-cluster: the name n1 is there twice; give each node its own"},
+		{name: "a list without this node", start: start{args: []string{"--name", "x", "--initial-cluster", "n1=127.0.0.1:1,n2=127.0.0.1:2"}}, code: 2, want: "holdfastd: --initial-cluster: the list does not include this node, whose name is x; add it, or set name to one of n1, n2"},
+		{name: "a list with a name twice", start: start{args: []string{"--initial-cluster", "n1=127.0.0.1:1,n1=127.0.0.1:2"}}, code: 2, want: "holdfastd: --initial-cluster: the name n1 is listed twice; give each node its own"},
 	} {
 		b.check(t)
 	}

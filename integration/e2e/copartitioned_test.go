@@ -51,7 +51,7 @@ func TestCoPartitioned_PartitionAdded(t *testing.T) {
 	b.grow(topic, 3)
 	b.produceKeys(topic, 400, byMurmur2())
 	d := c.WaitStatus(job.Job, holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
-	if r := d.Reason.GetMessage(); !strings.Contains(r, "more partitions") && !strings.Contains(r, "new partitions, starting with") {
+	if r := d.Reason.GetMessage(); !strings.Contains(r, "gained partitions") && !strings.Contains(r, "new partitions, starting with") {
 		t.Errorf("suspended with %v", d.Reason)
 	}
 	path := c.StopWithSavepoint(job.Job, c.CheckpointDir("savepoints"), false)

@@ -31,7 +31,7 @@ func TestThrough_ManagedTopicOfOthers(t *testing.T) {
 			command.Env = append(append(command.Env, c.ClientEnv()...), "MANAGED=1")
 			startOrders(t, command)
 			c.WaitJob(throughJob, "the job to fail on a record of the topic", func(d *holdfastv1.JobDescription) error {
-				if !strings.Contains(d.String(), "something else has written it") {
+				if !strings.Contains(d.String(), "another producer has written this record") {
 					return fmt.Errorf("it is %s: %v", d.Summary.Status, d.Reason)
 				}
 				return nil

@@ -1,5 +1,5 @@
-// Package await is how tests wait for what happens by itself: they look again until
-// it is there, and fail with what they waited for when their patience is over.
+// Package await lets tests wait for a condition. It polls until the condition holds, and fails the test with a description of the
+// condition if the timeout expires.
 package await
 
 import (
@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// every is the pause between two looks.
+// every is the pause between two polls.
 const every = 2 * time.Millisecond
 
 // Until polls until ok returns true, for at most patience. Otherwise it fails the test, and reports what was awaited and what was found.

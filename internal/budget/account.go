@@ -2,24 +2,25 @@ package budget
 
 import "sync/atomic"
 
-// Account is the memory that one holder has for a job. One goroutine at a time changes it; Err may be called by any.
+// Account is the memory that one holder uses for a job. Only one goroutine at a time may change it, but any goroutine may call Err.
 type Account struct {
 	b   *Budget
 	job string
 	use Use
-	// kept: the memory stays in use when the job is suspended.
+	// kept is set if the memory stays in use when the job is suspended.
 	kept bool
 
 	needed, cached, buffered atomic.Int64
-	// room is the last answer of Room, 0 for an account that is no cache.
+	// room is the last result of Room, or 0 if the account is not a cache.
 	room   int64
 	closed bool
 	excess atomic.Pointer[Excess]
-	// idle: the job does not run here. The budget's mu guards it.
+	// idle is set if the job does not run on this node. The budget's mu guards it.
 	idle bool
 }
 
-// Open opens an account for memory that is given back when the job is suspended. job is its id, or empty for what all jobs share.
+// Open opens an account for memory that is given back when the job is suspended. job is its id, or empty for memory that all jobs
+// share.
 func (b *Budget) Open(job string, use Use) *Account { return b.open(&Account{job: job, use: use}) }
 
 // OpenKept opens an account for memory that stays in use when the job is suspended, such as the only copy of its state.
@@ -64,7 +65,7 @@ func (a *Account) Err() error {
 	return nil
 }
 
-// leastRoom is what a cache may hold however full the node is.
+// leastRoom is the memory that a cache may always use, however full the node is.
 const leastRoom = 256 << 10
 
 // Room returns how many bytes a cache may hold now, at most wanted. Caches share a quarter of the budget, and less when jobs need more

@@ -1,9 +1,9 @@
 // Package budget shares the memory of a node among its jobs, so that no job can make the node run out of it.
 //
-// Whatever holds memory for a job opens an [Account] and keeps it up to date. There are four kinds of memory:
+// Every holder of memory for a job opens an [Account] and keeps it up to date. There are four kinds of memory:
 //
-//   - What a job needs, such as its state. When all of it together exceeds the budget, the job that holds most must stop: its accounts
-//     return an [Excess], and [Budget.Excesses] tells the node to suspend it.
+//   - Memory that a job needs, such as its state. When the total exceeds the budget, the job that holds the most must stop. Its
+//     accounts then return an [Excess], and [Budget.Excesses] tells the node to suspend it.
 //   - Caches, which shrink to [Account.Room].
 //   - Requests, which wait until they fit into [Budget.ForRequests].
 //   - The memory of readers and publishers, which shrinks or waits: see [Buffer].
@@ -43,7 +43,7 @@ const WarnPercent = 80
 type Budget struct {
 	node  string
 	limit int64
-	// needed counts what the accounts cannot give back, cached what they can, and taken what requests hold.
+	// needed counts the memory that accounts cannot release, cached counts their caches, and taken counts the memory of requests.
 	needed, cached, taken atomic.Int64
 	// caches is the number of open accounts that have asked for their room.
 	caches  atomic.Int64
@@ -55,7 +55,7 @@ type Budget struct {
 	excesses []*Excess
 }
 
-// New makes a budget of so many bytes for the node of this name.
+// New returns a budget of limit bytes for the named node.
 func New(node string, limit int64) *Budget {
 	return &Budget{
 		node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{},
@@ -66,7 +66,7 @@ func New(node string, limit int64) *Budget {
 // Limit returns the size of the budget in bytes.
 func (b *Budget) Limit() int64 { return b.limit }
 
-// quarter returns what all caches may hold together, and so may all requests, and all buffers.
+// quarter returns a quarter of the budget. Caches, requests and buffers may each use that much in total.
 func (b *Budget) quarter() int64 { return max(b.limit/4, 1) }
 
 // Tight reports whether jobs need so much of the budget that buffers should stay small.
@@ -80,14 +80,14 @@ func (b *Budget) ForRequests() int64 {
 	return b.quarter()
 }
 
-// CountRequest adds the bytes that a request holds, or takes them away if they are negative.
+// CountRequest adds the bytes that a request holds. A negative number releases them.
 func (b *Budget) CountRequest(bytes int64) {
 	if b != nil {
 		b.taken.Add(bytes)
 	}
 }
 
-// Holding is the memory that one job has for one use. Job is empty for what all jobs share.
+// Holding is the memory that one job has for one use. Job is empty for memory that all jobs share.
 type Holding struct {
 	Job   string
 	Use   Use
@@ -111,7 +111,7 @@ func (b *Budget) Largest() (job string, bytes int64) {
 	return job, bytes
 }
 
-// Holdings lists who holds memory, caches, buffers and requests included, the largest first.
+// Holdings lists all holders of memory, including caches, buffers and requests, largest first.
 func (b *Budget) Holdings() []Holding {
 	sums := map[Holding]int64{{Use: Requests}: b.taken.Load()}
 	b.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// LargeRecord is the size from which a reader awaits the memory for a record.
+// LargeRecord is the record size at which a reader has to wait for memory with Await.
 const LargeRecord = 512 << 10
 
 // turnPatience is how long a reader waits for its turn while the reader that has the turn makes no progress.
@@ -14,12 +14,12 @@ const turnPatience = 5 * time.Minute
 
 // buffers is the part of a budget that readers and publishers share.
 type buffers struct {
-	// turn has an element while a holder may exceed the share of large records.
+	// turn is a semaphore. The holder that has the turn may exceed the share for large records.
 	turn chan struct{}
 
-	// mu guards what follows, and all holders and their buffers. It is taken before the budget's lock.
+	// mu guards the following fields, and all holders and their buffers. It is taken before the budget's lock.
 	mu sync.Mutex
-	// held counts what Fit and Await have granted. awaited is the part that Await has granted to holders without the turn.
+	// held is the memory that Fit and Await have granted. awaited is the part that Await has granted to holders without the turn.
 	held, awaited int64
 	// progress counts the calls of Await that were made with the turn.
 	progress uint64
@@ -29,13 +29,14 @@ type buffers struct {
 type holder struct {
 	ctx     context.Context
 	account *Account
-	// The sums of its buffers.
+	// These are the sums over the holder's buffers.
 	fitted, awaited, kept int64
 	hasTurn               bool
 }
 
-// Buffer is memory that one part of a reader or publisher takes for a job. Each method sets an amount of its own, which replaces the
-// previous one. A Buffer is safe for concurrent use, but only one goroutine of a holder may call Await. A nil Buffer has no limit.
+// Buffer is memory that one part of a reader or publisher takes for a job. Fit, Await and Keep each set a separate amount, which
+// replaces that method's previous amount. A Buffer is safe for concurrent use, but only one goroutine of a holder may call Await. A
+// nil Buffer has no limit.
 type Buffer struct {
 	of                    *holder
 	fitted, awaited, kept int64
@@ -83,13 +84,14 @@ func (u *Buffer) Fit(least, wanted int64) int64 {
 	return bytes
 }
 
-// Await returns when the buffer may have so many bytes for a large record. Such records share an eighth of the budget. A holder that needs
-// more waits for its turn, and keeps the turn until it holds no large record. It waits for nobody then, so holders cannot deadlock.
+// Await blocks until the buffer may use the given bytes for a large record. Such records share an eighth of the budget. A holder
+// that needs more waits for its turn, and keeps the turn until it holds no large record. With the turn it never waits, so holders
+// cannot deadlock.
 //
 // # Errors
 //
-// An *Excess, for which the node suspends the holder's job: the record needs more than jobs leave free, or the turn does not come.
-// Otherwise the error of the holder's context.
+// It returns an *Excess if the record needs more memory than jobs leave free, or if the turn does not come. The node then suspends
+// the holder's job. Any other error comes from the holder's context.
 func (u *Buffer) Await(bytes int64) error {
 	if u == nil {
 		return nil
@@ -130,7 +132,7 @@ func (u *Buffer) Keep(bytes int64) error {
 func (u *Buffer) Release() {
 	u.Fit(0, 0)
 	_ = u.Await(0) // giving back never fails
-	_ = u.Keep(0)  // the holder's Err has the excess
+	_ = u.Keep(0)  // the holder's Err reports the excess
 }
 
 // HoldsRecord reports whether any buffer of the holder has memory for a large record.
@@ -160,7 +162,7 @@ func (u *Buffer) Close() {
 	u.of.account.Close()
 }
 
-// change adds to what a holder has, and ends its turn if it holds no large record. The caller holds the lock.
+// change adds to a holder's amounts, and ends its turn if it holds no large record. The caller holds the lock.
 func (h *holder) change(fitted, awaited int64) {
 	p := &h.account.b.buffers
 	if !h.account.closed {

@@ -5,7 +5,7 @@ import "fmt"
 // Excess says that a job does not fit into the budget and must stop.
 type Excess struct {
 	Job, Node string
-	// Use is what the job needs most memory for, Bytes what it needs in all, and Limit the size of the budget.
+	// Use is the job's largest use of memory, Bytes is its total need, and Limit is the size of the budget.
 	Use          Use
 	Bytes, Limit int64
 	// waited is set if a large record would fit, but its turn has not come.
@@ -43,7 +43,7 @@ func (e *Excess) Metadata() map[string]string {
 	return map[string]string{"node": e.Node, "use": string(e.Use), "bytes": fmt.Sprint(e.Bytes), "limit": fmt.Sprint(e.Limit)}
 }
 
-// Found returns a channel that receives a value when Excesses has something new.
+// Found returns a channel that receives a value when Excesses has a new result.
 func (b *Budget) Found() <-chan struct{} { return b.found }
 
 // Excesses returns the jobs that were told to stop since the last call. The caller suspends them.
@@ -55,9 +55,9 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Allowance returns how much of a limit the running jobs may use together while suspended jobs keep what they hold. The first suspended job
-// has filled the limit, and would otherwise stop all others. So each suspended job raises the limit halfway to 125 %, and the running jobs get
-// that increase even if the suspended ones have overshot.
+// Allowance returns how much of a limit the running jobs may use together while suspended jobs keep their memory. The first
+// suspended job has filled the limit, and would otherwise stop all others. So each suspended job raises the limit halfway to 125 %,
+// and the running jobs get that increase even if the suspended ones have overshot.
 func Allowance(limit, held int64, suspended int) int64 {
 	left := limit / 4 >> min(suspended, 62)
 	if suspended == 0 {
@@ -66,7 +66,7 @@ func Allowance(limit, held int64, suspended int) int64 {
 	return max(limit+limit/4-left-held, left)
 }
 
-// judge stops the running job that needs most, if the jobs need more than the budget has.
+// judge stops the running job that needs the most memory, if all jobs together exceed the budget.
 func (b *Budget) judge() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,7 +76,7 @@ func (b *Budget) judge() {
 		bytes := a.needed.Load()
 		switch stopped := a.idle || a.excess.Load() != nil; {
 		case stopped && !a.kept:
-			continue // it is about to be given back
+			continue // this memory is about to be released
 		case stopped && bytes > b.limit/64:
 			suspended[a.job] = true
 		case !stopped && a.job != "":
@@ -96,7 +96,7 @@ func (b *Budget) judge() {
 	}
 }
 
-// stop tells the accounts of a job and the node. The caller holds mu.
+// stop notifies a job's accounts and the node of an excess. The caller holds mu.
 func (b *Budget) stop(e *Excess) {
 	byUse := map[Use]int64{}
 	for a := range b.accounts {

@@ -1,4 +1,4 @@
-// Package bytesize formats sizes for people. Package flinkunits has the exact form that settings use.
+// Package bytesize formats sizes for display. Package flinkunits has the exact form that settings use.
 package bytesize
 
 import "fmt"

@@ -16,7 +16,7 @@ import (
 type Process struct {
 	cmd  *exec.Cmd
 	done chan struct{}
-	err  error // of Wait; valid once done is closed
+	err  error // the result of Wait, valid once done is closed
 }
 
 // Command says what to start.
@@ -65,7 +65,7 @@ func Start(c Command) (*Process, error) {
 // Pid returns the process id.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Signal sends a signal; one that comes too late is no error.
+// Signal sends a signal. It is not an error if the process has already ended.
 func (p *Process) Signal(s syscall.Signal) error {
 	err := p.cmd.Process.Signal(s)
 	if errors.Is(err, os.ErrProcessDone) {
@@ -76,7 +76,7 @@ func (p *Process) Signal(s syscall.Signal) error {
 
 // Kill sends SIGKILL and waits until the process is gone.
 func (p *Process) Kill() {
-	_ = p.Signal(syscall.SIGKILL) // what is gone needs no signal
+	_ = p.Signal(syscall.SIGKILL) // a process that has ended needs no signal
 	<-p.done
 }
 

@@ -39,7 +39,7 @@ func (n Node) accessConflicts() (out []Conflict) {
 	o := n.Access.OIDC
 	switch {
 	case o.Issuer != "" && !SafeURL(o.Issuer):
-		out = append(out, Conflict{Key: issuer, Message: o.Issuer + " is no https URL; whoever can change what comes from there can pass for anybody"})
+		out = append(out, Conflict{Key: issuer, Message: o.Issuer + " is not an https URL; anyone who can tamper with its responses could impersonate any user"})
 	case o.Issuer != "" && o.ClientID == "":
 		out = append(out, Conflict{Key: clientID, With: issuer, Needs: clientID, Message: clientID + " is not set, and " + issuer + " is: without it tokens for any other service would be accepted"})
 	case o.Issuer == "" && o.ClientID != "":
@@ -50,7 +50,7 @@ func (n Node) accessConflicts() (out []Conflict) {
 	}
 	if n.Access.Administrators != "" && n.TLS.Client.CAFile == "" && n.Access.TokensFile == "" && o.Issuer == "" && n.ListenSocket == "" {
 		out = append(out, Conflict{Key: "access.administrators", With: "tls.client.ca-file", Needs: "tls.client.ca-file",
-			Message: "this node could not know anybody: set tls.client.ca-file, access.tokens.file or access.oidc.issuer"})
+			Message: "this node has no way to authenticate callers: set tls.client.ca-file, access.tokens.file or access.oidc.issuer"})
 	}
 	return out
 }

@@ -18,7 +18,7 @@ type Conflict struct {
 	// With is the other key, or empty.
 	With    string
 	Message string
-	// Needs is a key without which nothing can be said yet.
+	// Needs names a key that must be set before the conflict can be decided.
 	Needs string
 }
 
@@ -57,19 +57,19 @@ func CheckNode(n Node) []Conflict {
 		out = append(out, Conflict{Key: "s3.access-key", With: "s3.secret-key", Message: "s3.access-key and s3.secret-key must be set together or not at all"})
 	}
 	if n.S3.SessionToken != "" && n.S3.AccessKey == "" {
-		out = append(out, Conflict{Key: "s3.session-token", With: "s3.access-key", Message: "s3.session-token is set, and s3.access-key is not"})
+		out = append(out, Conflict{Key: "s3.session-token", With: "s3.access-key", Message: "s3.session-token is set, but s3.access-key is not"})
 	}
 	if n.S3.KMSKey != "" && n.S3.Encryption != "sse-kms" {
-		out = append(out, Conflict{Key: "s3.sse.kms.key-id", With: "s3.sse.type", Message: "s3.sse.kms.key-id is set, and s3.sse.type is not sse-kms"})
+		out = append(out, Conflict{Key: "s3.sse.kms.key-id", With: "s3.sse.type", Message: "s3.sse.kms.key-id is set, but s3.sse.type is not sse-kms"})
 	}
 	if n.Agent && len(n.JoinAddresses()) == 0 {
-		out = append(out, Conflict{Key: "agent", With: "join", Message: "an agent has no vote, so it cannot be a cluster of its own: name the peer addresses of some members in join, as in --agent --join n1.example.com:7080"})
+		out = append(out, Conflict{Key: "agent", With: "join", Message: "an agent is not a voter, so it cannot form a cluster by itself: name the peer addresses of some members in join, as in --agent --join n1.example.com:7080"})
 	}
 	if !n.Agent && len(n.JoinAddresses()) > 0 {
-		out = append(out, Conflict{Key: "join", With: "agent", Message: "only agents join at an address; a node with a vote has join: true, and waits for `holdfast cluster add`"})
+		out = append(out, Conflict{Key: "join", With: "agent", Message: "only agents join at an address; a voter sets join: true, and waits for `holdfast cluster add`"})
 	}
 	if n.Joins() && n.InitialCluster != "" {
-		out = append(out, Conflict{Key: "join", With: "initial-cluster", Message: "a node either makes a cluster with the others of initial-cluster or joins one that runs: set one of the two"})
+		out = append(out, Conflict{Key: "join", With: "initial-cluster", Message: "a node either forms a new cluster with the members of initial-cluster or joins a running one: set only one of the two keys"})
 	}
 	return out
 }
@@ -128,15 +128,14 @@ func (n Node) addresses() []Conflict {
 			c.Message = a.address + " is not a loopback address, and this port never has TLS: anyone who reaches it could read what is there; " +
 				"use 127.0.0.1, or set insecure-listen if the network is trusted"
 		case a.tls != (TLSPort{}):
-			c.Needs = a.certKey // the rest is there: the certificate differs from node to node
+			c.Needs = a.certKey // the other files are set, and the certificate differs from node to node
 		}
 		out = append(out, c)
 	}
 	return out
 }
 
-// conflicts tells which files are missing beside others. What is in the files is
-// looked at when the node starts.
+// conflicts reports the files that are missing although related files are set. Their content is checked when the node starts.
 func (t TLS) conflicts() []Conflict {
 	type setting struct{ key, file string }
 	cert, key, ca := setting{"tls.client.cert-file", t.Client.CertFile}, setting{"tls.client.key-file", t.Client.KeyFile}, setting{"tls.client.ca-file", t.Client.CAFile}
@@ -147,10 +146,10 @@ func (t TLS) conflicts() []Conflict {
 		why        string
 	}{
 		{cert, key, "which needs its key"}, {key, cert, "which needs its certificate"},
-		{ca, cert, "which clients are judged by once the port has TLS: its certificate is needed"},
+		{ca, cert, "which verifies clients only if the port has TLS, so the port needs a certificate"},
 		{peerCert, peerKey, "which needs its key"}, {peerKey, peerCert, "which needs its certificate"},
-		{peerCert, peerCA, "and nodes always show each other certificates: their authorities are needed"},
-		{peerCA, peerCert, "and nodes always show each other certificates: this node's is needed"},
+		{peerCert, peerCA, "and nodes always verify each other's certificates, so their CA certificates are needed"},
+		{peerCA, peerCert, "and nodes always verify each other's certificates, so this node needs one"},
 	} {
 		missing := Conflict{Key: rule.needs.key, With: rule.has.key, Message: fmt.Sprintf("%s is not set, and %s is %s, %s", rule.needs.key, rule.has.key, rule.has.file, rule.why), Needs: rule.needs.key}
 		known := slices.ContainsFunc(out, func(c Conflict) bool { return c.Key == missing.Key })
@@ -161,7 +160,7 @@ func (t TLS) conflicts() []Conflict {
 	return out
 }
 
-// splitAddress gives the host, or what is wrong.
+// splitAddress returns the host of an address, or a description of its problem.
 func splitAddress(address string) (host, problem string) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -179,8 +178,7 @@ const maxInitialMembers = 15
 // Member is one of the first members of a cluster.
 type Member struct{ Name, Address string }
 
-// Members reads InitialCluster, in which this node must be. It is nil for a
-// cluster of this node alone.
+// Members parses InitialCluster, which must include this node. It returns nil for a single-node cluster.
 func (n Node) Members() ([]Member, *Conflict) {
 	if n.InitialCluster == "" {
 		return nil, nil
@@ -199,7 +197,7 @@ func (n Node) Members() ([]Member, *Conflict) {
 			return nil, bad("%s: %s", name, problem)
 		}
 		if names[name] {
-			return nil, bad("the name %s is there twice; give each node its own", name)
+			return nil, bad("the name %s is listed twice; give each node its own", name)
 		}
 		if other := addresses[address]; other != "" {
 			return nil, bad("%s and %s have the same address, %s; give each node its own", other, name, address)
@@ -208,10 +206,10 @@ func (n Node) Members() ([]Member, *Conflict) {
 		out = append(out, Member{name, address})
 	}
 	if len(out) > maxInitialMembers {
-		return nil, bad("it has %d members, at most %d are allowed; add others later", len(out), maxInitialMembers)
+		return nil, bad("the list has %d members, but at most %d are allowed; add the others later", len(out), maxInitialMembers)
 	}
 	if !names[n.Name] {
-		c := bad("it does not have this node, whose name is %s; add it, or set name to one of %s", n.Name, strings.Join(slices.Sorted(maps.Keys(names)), ", "))
+		c := bad("the list does not include this node, whose name is %s; add it, or set name to one of %s", n.Name, strings.Join(slices.Sorted(maps.Keys(names)), ", "))
 		c.Needs = "name"
 		return nil, c
 	}

@@ -1,23 +1,19 @@
-// Package config is everything that a node and a job can be told, once: the
-// fields of Config with their tags give the keys of the configuration file, the
-// variables of the environment, the flags of holdfastd and
-// docs/configuration.md.
+// Package config defines every setting of a node and of a job in one place. The fields of Config and their tags determine the keys
+// of the configuration file, the environment variables, the flags of holdfastd, and docs/configuration.md.
 //
 // The tags are:
 //
-//   - key, the name, and old, former names that mean the same, by commas
-//   - default in the key's own syntax, or derived, which says in words what
-//     follows from other settings while the key is not set
-//   - values, the words a text may be, each with its aliases (name=alias|alias),
-//     and open, what else the text may be: a name of letters, digits, - and _
-//   - syntax, directory for a text that is the URL of one, join for true, false or addresses
-//   - min and max, and why, the reason of max; zero, where 0 is possible below min,
-//     and nearest, where the nearest bound counts for a value beyond it, because
-//     Flink takes that value and no result depends on the difference
-//   - group, the title of the keys from here to the next group
-//   - own, for a key whose value differs from node to node
-//   - since, the version that had it first, where that is not the first release
-//   - about, whose first sentence is the help of the flag; secret
+//   - key is the name, and old lists former names, separated by commas
+//   - default is the default in the key's own syntax; derived instead describes how the value follows from other settings
+//   - values lists the allowed words with their aliases (name=alias|alias); open describes any other allowed name, which consists
+//     of letters, digits, - and _
+//   - syntax is directory for the URL of a directory, or join for true, false or a list of addresses
+//   - min and max are the bounds, and why explains max; zero allows 0 below min; nearest replaces a value beyond a bound with
+//     that bound, because Flink accepts the value and no result depends on the difference
+//   - group is the title of the keys from here to the next group
+//   - own marks a key whose value differs from node to node
+//   - since is the version that introduced the key, unless that is the first release
+//   - about describes the key, and its first sentence is the help of the flag; secret hides the value
 package config
 
 import (
@@ -84,7 +80,7 @@ type Node struct {
 // TLS secures the ports of a node, see docs/security.md.
 type TLS struct {
 	Client TLSPort // tls.client.*: the port for clients
-	// ClientOptional lets clients in who have a token in place of a certificate.
+	// ClientOptional admits clients that have a token instead of a certificate.
 	ClientOptional bool    `key:"tls.client.certificate-optional" default:"false" about:"Let clients connect without a certificate although tls.client.ca-file is set. They must then present a token."`
 	Peer           TLSPeer // tls.peer.*: the port for other nodes
 }
@@ -107,10 +103,10 @@ type TLSPeer struct {
 type State struct {
 	Directory string          `key:"state.directory" group:"Storage" derived:"the subdirectory state of data-dir" own:"true" about:"Directory for the working state of state backends. It is kept in the subdirectory holdfast-state. Only copies of checkpoint files survive a restart there, and they may be lost without harm. Each node needs its own."`
 	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/deployment.md."`
-	// DiskMaxSize is 0 where it is derived.
+	// DiskMaxSize is 0 if it is derived.
 	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/operations.md."`
 	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Standby copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/large-state.md."`
-	// MemoryBudget is 0 where it is derived.
+	// MemoryBudget is 0 if it is derived.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
 	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/savepoints.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend, by Flink's name.
@@ -142,7 +138,7 @@ func splitRoots(list string) (roots []string) {
 	return roots
 }
 
-// S3 is s3.*, with Flink's names.
+// S3 holds the keys s3.*, which have Flink's names.
 type S3 struct {
 	Endpoint  string `key:"s3.endpoint" old:"fs.s3a.endpoint" derived:"Amazon S3" about:"Server that speaks the S3 protocol, host:port or URL. With http:// the connection has no TLS."`
 	PathStyle bool   `key:"s3.path.style.access" old:"s3.path-style-access,fs.s3a.path.style.access" derived:"false for Amazon, Google and Alibaba, else true" about:"Where URLs have the bucket. true: in the path; false: in the host name."`
@@ -156,7 +152,7 @@ type S3 struct {
 	ACL          string        `key:"s3.acl.default" old:"fs.s3a.acl.default" derived:"none is sent" about:"Canned ACL of each file, for example BucketOwnerFullControl."`
 	Timeout      time.Duration `key:"s3.connection.timeout" old:"fs.s3a.connection.timeout" default:"1 min" min:"1 ms" about:"Silence of the server in the middle of a request after which the request is sent again."`
 
-	// HostStyle: PathStyle was set to false.
+	// HostStyle is set if PathStyle was explicitly set to false.
 	HostStyle bool `key:""`
 }
 
@@ -167,7 +163,7 @@ type Sink struct {
 	BacklogMaxSize   flinkunits.Size `key:"sink.backlog.max-size" default:"10 gb" min:"1 mb" max:"64 tb" about:"Exactly-once output that may wait in one sink. For Kafka, each subtask counts as a sink. At this size periodic checkpoints pause, and the job then waits. The leader's value applies when it assigns the sink to a node."`
 }
 
-// Connector is connector.*: what the sources and sinks of jobs may reach from this node.
+// Connector holds the keys connector.*, which limit what the sources and sinks of jobs may access from this node.
 type Connector struct {
 	AllowedRoots string `key:"connector.allowed-roots" derived:"none" about:"Directories below which jobs may read and write files, comma-separated. For example file:///mnt/data,s3://lake/tables. Those of file:// must be the same on every node. None may overlap the node's data, secrets or checkpoints."`
 	AllowNoLogin bool   `key:"connector.allow-no-login" default:"false" about:"Let jobs use a database that asks this node for no password. If that database trusts the node's address, any job can then log in as any user."`
@@ -200,8 +196,8 @@ type Debug struct {
 	NoFsync bool `key:"debug.no-fsync" default:"false" about:"Never wait for the disk, only for tests and benchmarks. Acknowledged data is lost if the machine crashes before writing it."`
 }
 
-// Job holds the defaults for settings that a job's program does not set itself. Of those in its own configuration, a node applies only
-// the checkpoint directory.
+// Job holds the defaults for settings that a job's program does not set itself. From the job settings in its own configuration, a
+// node applies only the checkpoint directory.
 type Job struct {
 	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" derived:"rocksdb if checkpoints go to a directory, else memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk."`
 	MemoryMaxSize flinkunits.Size `key:"state.memory.max-size" default:"5 mb" min:"1 bytes" max:"64 gb" about:"Largest size of one named state in one subtask, with the memory backend. Keys and values count. A job that names no backend gets memory if it sets this key, and otherwise has no such limit."`

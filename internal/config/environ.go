@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// variablePrefix is that of every variable of the environment.
+// variablePrefix is the prefix of all environment variables.
 const variablePrefix = "HOLDFAST_"
 
 // FileVariable names the configuration file.
@@ -15,8 +15,8 @@ const FileVariable = variablePrefix + "CONFIG"
 // SecretPrefix starts the names of the environment variables that sink properties may refer to as ${env:NAME}. A node reveals no others.
 const SecretPrefix = variablePrefix + "SECRET_"
 
-// reserved are the variables that are no keys. Those without About are for developers of
-// Holdfast, and CONTRIBUTING.md has them.
+// reserved lists the variables that are not configuration keys. Those without About are for developers of Holdfast, and are
+// described in CONTRIBUTING.md.
 var reserved = []struct{ Name, About string }{
 	{FileVariable, "Configuration file, for nodes and programs."},
 	{"HOLDFAST_ADDRESS", "Client addresses of nodes, comma-separated, for programs and `holdfast`."},
@@ -62,9 +62,8 @@ func isReserved(name string) bool {
 	return strings.HasPrefix(name, SecretPrefix) || foreignRE.MatchString(name)
 }
 
-// readEnviron takes the keys from an environment of NAME=value. A variable
-// without a value counts as not set. What looks like a key and is none comes in
-// strangers, but for those of Flink that have no effect.
+// readEnviron reads the keys from an environment of NAME=value strings. An empty variable counts as unset. Unknown variables that
+// look like keys are returned in strangers, except for Flink keys that have no effect.
 func readEnviron(environ []string) (entries []entry, ignored []ignoredKey, strangers Problems) {
 	environ = slices.Sorted(slices.Values(environ))
 	for _, e := range environ {

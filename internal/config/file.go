@@ -16,14 +16,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxFileBytes bounds a configuration file; what is larger is something else.
+// maxFileBytes limits the size of a configuration file. A larger file is certainly not a configuration.
 const maxFileBytes = 1 << 20
 
-// manyProblems is where suggestions stop: such a file is not a configuration
-// with mistakes in it.
+// manyProblems is the number of problems at which suggestions stop, because such a file is probably not a configuration at all.
 const manyProblems = 100
 
-// entry is one value as a source has it.
+// entry is one value as its source gives it.
 type entry struct {
 	key     *Key
 	spelled string
@@ -31,12 +30,12 @@ type entry struct {
 	source  Source
 }
 
-// file is what a configuration file says.
+// file is the content of a configuration file.
 type file struct {
 	name     string
 	entries  []entry
 	problems Problems
-	// empty: it has no keys, and so no effect.
+	// empty is set if the file has no keys, and so has no effect.
 	empty bool
 	// seen has the line of each key that was written.
 	seen map[string]int
@@ -66,7 +65,7 @@ func readFile(name string) *file {
 	return parseFile(name, data)
 }
 
-// plainError leaves out the call and the path, which stand before the message.
+// plainError returns an error's message without the operation and the path, which the caller prints itself.
 func plainError(err error) string {
 	var p *os.PathError
 	if errors.As(err, &p) {
@@ -75,7 +74,7 @@ func plainError(err error) string {
 	return err.Error()
 }
 
-// remedyOf returns what to do about a file that cannot be opened.
+// remedyOf returns advice for a file that cannot be opened.
 func remedyOf(err error) string {
 	switch {
 	case errors.Is(err, os.ErrNotExist):
@@ -90,7 +89,7 @@ func remedyOf(err error) string {
 func parseFile(name string, data []byte) *file {
 	f := &file{name: name, seen: map[string]int{}}
 	if len(data) > maxFileBytes {
-		f.problem(0, "", fmt.Sprintf("it is larger than %d bytes, which no configuration is", maxFileBytes))
+		f.problem(0, "", fmt.Sprintf("the file is larger than %d bytes, which is too large for a configuration", maxFileBytes))
 		return f
 	}
 	data = plainText(data)
@@ -114,8 +113,8 @@ func parseFile(name string, data []byte) *file {
 	return f
 }
 
-// plainText returns a text in UTF-8, also of a file in UTF-16, which is what the editors and
-// shells of Windows write under the name of Unicode.
+// plainText converts a file's text to UTF-8. It also accepts UTF-16, which editors and shells on Windows write under the name
+// Unicode.
 func plainText(data []byte) []byte {
 	var order binary.ByteOrder
 	switch {
@@ -133,12 +132,12 @@ func plainText(data []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// ignoredLineRE is a line of a flat file: Flink 1.x takes all that is after the colon as the
-// value, also where it is no YAML.
+// ignoredLineRE matches a line of a flat file. Flink 1.x takes everything after the colon as the value, even if it is not valid
+// YAML.
 var ignoredLineRE = regexp.MustCompile(`^([\w$][\w$.-]*):[ \t]+(\S.*)`)
 
-// retry reads a file that is no YAML without the lines of keys that have no effect, and
-// reports whether it is one then. They keep their lines, as comments.
+// retry parses an invalid YAML file again without the lines of keys that have no effect, and reports whether it is valid then.
+// Those lines become comments, so that line numbers stay the same.
 func (f *file) retry(data []byte) bool {
 	again := &file{name: f.name, seen: map[string]int{}}
 	var rest []byte
@@ -165,7 +164,7 @@ func (f *file) retry(data []byte) bool {
 	return true
 }
 
-// firstBinary returns the index of the first byte that no text has, or -1.
+// firstBinary returns the index of the first byte that cannot occur in text, or -1.
 func firstBinary(data []byte) int {
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
@@ -177,8 +176,7 @@ func firstBinary(data []byte) int {
 	return -1
 }
 
-// decode gives the only document, or nil if there is none or nothing in it. An
-// error is noted already.
+// decode returns the file's only YAML document, or nil if it is missing or empty. Any error has already been recorded as a problem.
 func (f *file) decode(data []byte) (*yaml.Node, error) {
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, second yaml.Node
@@ -188,7 +186,7 @@ func (f *file) decode(data []byte) (*yaml.Node, error) {
 		return nil, f.syntax(err)
 	}
 	if err := d.Decode(&second); err == nil {
-		f.problem(second.Line, "", "a second document begins; a configuration is one document")
+		f.problem(second.Line, "", "the file has a second YAML document; a configuration must be a single document")
 		return nil, errSyntax
 	} else if !errors.Is(err, io.EOF) {
 		return nil, f.syntax(err)
@@ -222,7 +220,7 @@ func (f *file) problem(line int, key, message string) {
 	f.problems = append(f.problems, Problem{Source: Source{Kind: SourceFile, Name: f.name, Line: line}, Key: key, Message: message})
 }
 
-// mapping walks the keys of a level.
+// mapping reads the keys of one level of nesting.
 func (f *file) mapping(n *yaml.Node, prefix string) {
 	lines := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -258,8 +256,8 @@ func isFamily(name string) bool {
 	return isFlinkFamily(name)
 }
 
-// flink takes a key of Flink's that is none here, with all that is below it, and tells
-// whether it was one. There it may be written twice, and have any kind of value.
+// flink handles a Flink key that Holdfast does not have, with everything nested below it, and reports whether name is such a key.
+// Flink allows it to appear twice, and to have any kind of value.
 func (f *file) flink(name string, line int, v *yaml.Node) bool {
 	if bySpelling()[name] != nil || v.Kind == yaml.MappingNode && len(v.Content) > 0 && isFamily(name) {
 		return false
@@ -277,10 +275,10 @@ func (f *file) flink(name string, line int, v *yaml.Node) bool {
 }
 
 func (f *file) twice(name string, line, first int) {
-	f.problem(line, cut(name), fmt.Sprintf("it is there twice; the first is in line %d", first))
+	f.problem(line, cut(name), fmt.Sprintf("the key is set twice; the first occurrence is in line %d", first))
 }
 
-// cut shortens what is too long for a key.
+// cut shortens a name that is too long to be a key.
 func cut(name string) string {
 	if len(name) <= longestKey {
 		return name
@@ -288,7 +286,7 @@ func cut(name string) string {
 	return strings.ToValidUTF8(name[:longestKey], "") + "..."
 }
 
-// leaf takes the value of a key.
+// leaf reads the value of a key.
 func (f *file) leaf(name string, line int, v *yaml.Node) {
 	k := bySpelling()[name]
 	if first, twice := f.seen[name]; twice {
@@ -310,7 +308,7 @@ func (f *file) leaf(name string, line int, v *yaml.Node) {
 	}
 }
 
-// stranger tells of a key that is none.
+// stranger reports an unknown key.
 func (f *file) stranger(name string, line int) {
 	candidates := make([]string, 0, len(bySpelling()))
 	for s := range bySpelling() {

@@ -9,24 +9,24 @@ import (
 	"sync"
 )
 
-// flinkText is the table of Flink's keys that are none here. A name that ends with * is
-// that of all keys that begin so; the longest one counts.
+// flinkText is the table of Flink keys that Holdfast does not have. A name that ends with * matches all keys with that prefix, and
+// the longest match wins.
 //
 //go:embed flink.json
 var flinkText []byte
 
-// flinkTable is what is known of keys of Flink that have no field in Config.
+// flinkTable describes the Flink keys that have no field in Config.
 type flinkTable struct {
-	// Ignored change no result: a file with them is read, with a warning that has the
-	// text, which says what to set instead; "" for what can be deleted.
+	// Ignored lists the keys that change no result. A file with such a key is accepted with a warning. The value is the warning's
+	// advice on what to set instead, or "" if the key can simply be deleted.
 	Ignored map[string]string `json:"ignored"`
-	// Refused would change a result, or what others may read, if they were ignored.
+	// Refused lists the keys that must not be ignored, because that would change a result or who may read data.
 	Refused map[string]refusal `json:"refused"`
-	// Values are what Flink also takes for a word, each with the word.
+	// Values maps the other spellings that Flink accepts for a word to that word.
 	Values map[string]string `json:"values"`
 }
 
-// refusal is why a key is refused.
+// refusal says why a key is refused.
 type refusal struct {
 	// Except are the values, in upper case, that change nothing.
 	Except []string `json:"except,omitempty"`
@@ -41,14 +41,14 @@ var flinkKeys = sync.OnceValue(func() flinkTable {
 	return t
 })
 
-// find returns the entry for a key: that of its name, or of the longest beginning.
+// find returns the entry for a key: the one with its exact name, or else with the longest prefix.
 func find[T any](table map[string]T, key string) (found T, length int) {
 	if entry, ok := table[key]; ok {
 		return entry, len(key) + 1
 	}
 	for pattern, entry := range table {
 		begin, all := strings.CutSuffix(pattern, "*")
-		// The family itself, too: some of its keys were of that name before.
+		// Also match the family's own name, which some of its keys used in earlier versions of Flink.
 		if all && len(begin) > length && strings.HasPrefix(key+".", begin) {
 			found, length = entry, len(begin)
 		}
@@ -56,8 +56,8 @@ func find[T any](table map[string]T, key string) (found T, length int) {
 	return found, length
 }
 
-// flinkKey tells what becomes of a key of Flink that is none here: it is refused with a
-// problem, or ignored with an advice, which may be empty.
+// flinkKey classifies a Flink key that Holdfast does not have. The key is either refused with a problem, or ignored with advice,
+// which may be empty.
 func flinkKey(key, value string) (advice, problem string, known bool) {
 	advice, ignored := find(flinkKeys().Ignored, key)
 	refused, longer := find(flinkKeys().Refused, key)
@@ -67,8 +67,8 @@ func flinkKey(key, value string) (advice, problem string, known bool) {
 	return advice, "", ignored+longer > 0
 }
 
-// flinkVariable finds the key of Flink that a variable is named after, which has lost the
-// difference between dots, dashes and letters of both cases.
+// flinkVariable finds the Flink key that a variable is named after. A variable's name does not distinguish dots from dashes, or
+// upper from lower case.
 func flinkVariable(name string) (key string, ok bool) {
 	t, length := flinkKeys(), 0
 	look := func(pattern string) {
@@ -108,8 +108,7 @@ type ignoredKey struct {
 	line         int // 0: not in a file
 }
 
-// noteIgnored makes one line of the keys with the same advice, in the order in which they
-// were found.
+// noteIgnored returns one line for each group of keys with the same advice, in the order in which they were found.
 func noteIgnored(place string, keys []ignoredKey) []string {
 	var advices []string
 	byAdvice := map[string][]string{}

@@ -101,7 +101,7 @@ parallelism.default: 4
 		j.Restart.ExponentialDelay.JitterFactor != 0.001 || j.Checkpointing.InlineThreshold != 1 || j.Checkpointing.MaxConcurrent != 1 || j.Checkpointing.NumRetained != 100 || j.Parallelism != 4 {
 		t.Errorf("%q, %+v", problems, j)
 	}
-	if notes := strings.Join(r.Notes, "\n"); !strings.Contains(notes, "max-concurrent-checkpoints: 3 is above the largest value, 1: ") || !strings.Contains(notes, "; 1 counts") {
+	if notes := strings.Join(r.Notes, "\n"); !strings.Contains(notes, "max-concurrent-checkpoints: 3 is above the maximum, 1: ") || !strings.Contains(notes, "; 1 counts") {
 		t.Errorf("notes: %s", notes)
 	}
 }

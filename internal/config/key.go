@@ -22,7 +22,7 @@ const (
 
 // Key describes one configuration key, as the tags of its field define it.
 type Key struct {
-	// Name is the key; Old are former names of the same.
+	// Name is the key, and Old lists its former names.
 	Name string
 	Old  []string
 	// Scope says whether a node or a program reads it.
@@ -32,27 +32,27 @@ type Key struct {
 	// Default is in the key's own syntax; Derived says in words what applies
 	// instead while the key is not set.
 	Default, Derived string
-	// Values are the words that are possible; nil: any text.
+	// Values lists the allowed words. If it is nil, any text is allowed.
 	Values []Word
 	// Min and Max are bounds in the key's own syntax, or empty.
 	Min, Max string
-	// Since is the version that had the key first, empty for the first release. About
-	// says what the key does, and its first sentence is enough for who knows the others.
+	// Since is the version that introduced the key, or empty for the first release. About describes the key, and its first sentence
+	// serves as a summary.
 	Since, About string
 	// Group is the title of the keys that the reference page lists together.
 	Group string
-	// Own tells that each node has its own value.
+	// Own is set if each node has its own value.
 	Own bool
 	// Secret values are never shown.
 	Secret bool
 
-	// Open is what a text may name beside Values, or empty.
+	// Open describes what else the text may name besides Values, or is empty.
 	Open string
 
 	why    string
 	syntax string
 	zero   bool
-	// zeroWord is how the value 0 of a number is written; "": as 0.
+	// zeroWord is the word for the value 0 of a number. If it is empty, 0 is written as a digit.
 	zeroWord string
 	nearest  bool
 	index    []int

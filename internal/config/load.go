@@ -13,7 +13,7 @@ import (
 type Reader int
 
 const (
-	// ForNode is holdfastd: everything is checked.
+	// ForNode reads the configuration for holdfastd, and checks everything.
 	ForNode Reader = iota
 	// ForProgram reads the configuration for an operator process. Only job keys are taken from the environment. An unknown variable is only a
 	// warning, because the process may belong to somebody who knows nothing about the cluster.
@@ -33,12 +33,12 @@ type Sources struct {
 	Reader Reader
 	// File is the name of the configuration file, or empty.
 	File string
-	// FileText is the content of that file where it is not to be read, as that of a program in the simple mode; nil: it is read.
+	// FileText, if not nil, is used as the content of File instead of reading it, as for a program in the simple mode.
 	FileText []byte
 	// Environ is an environment as os.Environ gives it.
 	Environ []string
 	Flags   []FlagValue
-	// Program is what a program in the simple mode sets, by the keys of jobs. It weighs most.
+	// Program holds the job keys that a program in the simple mode has set. They override all other sources.
 	Program map[string]string
 }
 
@@ -66,7 +66,7 @@ func (s Setting) Shown() string {
 type Result struct {
 	Config   Config
 	Problems Problems
-	// Notes are worth telling and nothing that is wrong.
+	// Notes are messages for the user that are not errors.
 	Notes []string
 
 	settings map[string]Setting
@@ -99,7 +99,7 @@ func Load(from Sources) *Result {
 	return r
 }
 
-// Err is nil where nothing is wrong, else Problems.
+// Err returns the Problems, or nil if there are none.
 func (r *Result) Err() error {
 	if len(r.Problems) == 0 {
 		return nil
@@ -116,7 +116,7 @@ func (r *Result) Settings() []Setting {
 	return out
 }
 
-// IsSet reports whether a source has the key.
+// IsSet reports whether any source sets the key.
 func (r *Result) IsSet(key string) bool { return r.settings[key].Source.Kind != SourceDefault }
 
 func (r *Result) file(name string, text []byte) {
@@ -182,7 +182,7 @@ func (r *Result) program(settings map[string]string) {
 		advice, problem, ofFlink := flinkKey(name, settings[name])
 		switch {
 		case k != nil:
-			problem = "it is a key of nodes, and not of jobs"
+			problem = "this key configures nodes, not jobs"
 		case !ofFlink && len(r.Problems) < manyProblems:
 			problem = "there is no such key" + didYouMean(cut(name), slices.Collect(maps.Keys(bySpelling())))
 		case !ofFlink:
@@ -196,7 +196,7 @@ func (r *Result) program(settings map[string]string) {
 	r.layer(entries, (*Key).parseFlag)
 }
 
-// layer puts the values of one source over what is there.
+// layer applies the values of one source over the existing ones.
 func (r *Result) layer(entries []entry, parse func(*Key, string) (reflect.Value, error)) {
 	here := map[string]entry{}
 	for _, e := range entries {
@@ -222,8 +222,7 @@ func (r *Result) layer(entries []entry, parse func(*Key, string) (reflect.Value,
 	}
 }
 
-// hide returns the message of a value that was not read, without the value of a
-// secret.
+// hide returns the error message for an invalid value, without the value if it is a secret.
 func (k *Key) hide(err error) string {
 	if k.Secret {
 		return fmt.Sprintf("it is not a %s that fits", k.Type)
@@ -231,7 +230,7 @@ func (k *Key) hide(err error) string {
 	return err.Error()
 }
 
-// differs tells of two spellings of one key that contradict each other.
+// differs returns the message for two spellings of one key that have different values.
 func differs(e, first entry) string {
 	other := first.spelled
 	switch first.source.Kind {
@@ -255,7 +254,7 @@ func (r *Result) field(k *Key) reflect.Value {
 	return reflect.ValueOf(&r.Config).Elem().FieldByIndex(k.index)
 }
 
-// check looks at what several keys say together.
+// check validates the combinations of several keys.
 func (r *Result) check(reader Reader) {
 	conflicts := r.Config.Job.conflicts()
 	if reader != ForProgram {
@@ -274,7 +273,7 @@ func (r *Result) check(reader Reader) {
 	}
 }
 
-// noteIdle tells of options of a restart strategy that is not the one chosen.
+// noteIdle adds notes about options that belong to a restart strategy other than the chosen one.
 func (r *Result) noteIdle() {
 	chosen := r.Config.Job.Restart.Type
 	for _, s := range r.Settings() {

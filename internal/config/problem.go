@@ -8,8 +8,7 @@ import (
 // SourceKind says what kind of place a value came from.
 type SourceKind string
 
-// The kinds of places, in order of rising weight. A program's own calls weigh
-// more than all of them.
+// The kinds of sources, in order of rising precedence. A program's own calls override all of them.
 const (
 	SourceDefault     SourceKind = "default"
 	SourceFile        SourceKind = "file"
@@ -21,13 +20,13 @@ const (
 // Source is the place that a value came from.
 type Source struct {
 	Kind SourceKind
-	// Name is that of the file, the variable or the flag (with its dashes).
+	// Name is the name of the file, the variable or the flag (with its dashes).
 	Name string
 	// Line is the line of the file, from 1.
 	Line int
 }
 
-// String is hf.yaml:3, environment HOLDFAST_NAME, flag --name, or default.
+// String formats the source as hf.yaml:3, environment HOLDFAST_NAME, flag --name, or default.
 func (s Source) String() string {
 	switch s.Kind {
 	case SourceFile:
@@ -43,7 +42,7 @@ func (s Source) String() string {
 // Problem is one thing that is wrong, in one sentence.
 type Problem struct {
 	Source Source
-	// Key is the key as it was written, or empty where it is not about one.
+	// Key is the key as it was written, or empty if the problem is not about a key.
 	Key     string
 	Message string
 }

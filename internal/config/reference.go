@@ -52,7 +52,7 @@ func Reference() string {
 	return strings.TrimRight(b.String(), "\n") + "\n"
 }
 
-// advice is what to do about some of Flink's keys.
+// advice is the recommendation for a group of Flink's keys.
 type advice struct {
 	Keys []string
 	Do   string
@@ -127,7 +127,7 @@ func ClientKeys() []byte {
 	return b.Bytes()
 }
 
-// DefaultCell returns the default as the reference page has it.
+// DefaultCell returns the default as the reference page shows it.
 func (k *Key) DefaultCell() string {
 	if k.Derived != "" {
 		return k.Derived

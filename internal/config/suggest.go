@@ -6,9 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/spelling"
 )
 
-// nearest finds the candidate that was most likely meant, or "": one that ends
-// with the whole of what was written, else the one with the fewest changed
-// letters, if they are few.
+// nearest returns the most likely intended candidate, or "". It prefers a candidate that ends with the written text, and otherwise
+// takes the one with the smallest edit distance, if that is small.
 func nearest(written string, candidates []string) string {
 	if best := spelling.Nearest(written, candidates); best != "" {
 		return best
@@ -17,8 +16,7 @@ func nearest(written string, candidates []string) string {
 	return spelling.EndingIn(ending, candidates)
 }
 
-// longestKey bounds what is compared with the keys: a line of garbage is no
-// misspelling.
+// longestKey limits the length of text that is compared with the keys, because a line of garbage is not a misspelling.
 const longestKey = 100
 
 func didYouMean(written string, candidates []string) string {
@@ -31,5 +29,5 @@ func didYouMean(written string, candidates []string) string {
 	return ""
 }
 
-// Suggest is "; did you mean x?" for the candidate that was most likely meant, or "".
+// Suggest returns "; did you mean x?" for the most likely intended candidate, or "".
 func Suggest(written string, candidates []string) string { return didYouMean(written, candidates) }

@@ -21,9 +21,9 @@ func TestTLS_HalfConfigured(t *testing.T) {
 	for text, want := range map[string]string{
 		"tls.client.cert-file: c.crt":                   "hf.yaml:1: tls.client.cert-file: tls.client.key-file is not set, and tls.client.cert-file is c.crt, which needs its key",
 		"tls.client.key-file: c.key":                    "hf.yaml:1: tls.client.key-file: tls.client.cert-file is not set, and tls.client.key-file is c.key, which needs its certificate",
-		"tls.client.ca-file: ca.crt":                    "hf.yaml:1: tls.client.ca-file: tls.client.cert-file is not set, and tls.client.ca-file is ca.crt, which clients are judged by once the port has TLS: its certificate is needed",
-		"tls.peer: {cert-file: p.crt, key-file: p.key}": "hf.yaml:1: tls.peer.cert-file: tls.peer.ca-file is not set, and tls.peer.cert-file is p.crt, and nodes always show each other certificates: their authorities are needed",
-		"tls.peer.ca-file: ca.crt":                      "hf.yaml:1: tls.peer.ca-file: tls.peer.cert-file is not set, and tls.peer.ca-file is ca.crt, and nodes always show each other certificates: this node's is needed",
+		"tls.client.ca-file: ca.crt":                    "hf.yaml:1: tls.client.ca-file: tls.client.cert-file is not set, and tls.client.ca-file is ca.crt, which verifies clients only if the port has TLS, so the port needs a certificate",
+		"tls.peer: {cert-file: p.crt, key-file: p.key}": "hf.yaml:1: tls.peer.cert-file: tls.peer.ca-file is not set, and tls.peer.cert-file is p.crt, and nodes always verify each other's certificates, so their CA certificates are needed",
+		"tls.peer.ca-file: ca.crt":                      "hf.yaml:1: tls.peer.ca-file: tls.peer.cert-file is not set, and tls.peer.ca-file is ca.crt, and nodes always verify each other's certificates, so this node needs one",
 		peer:                                            "",
 		"tls.client: {cert-file: c.crt, key-file: c.key}\nlisten: 0.0.0.0:7070": "",
 		peer + "\npeer-listen: 0.0.0.0:7080":                                    "",

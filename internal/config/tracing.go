@@ -10,7 +10,7 @@ type Tracing struct {
 
 func (t Tracing) conflicts() []Conflict {
 	if u, err := url.Parse(t.Endpoint); t.Endpoint != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil) {
-		return []Conflict{{Key: "tracing.endpoint", Message: "it is written like http://host:4318 or https://host/v1/traces; credentials go into OTEL_EXPORTER_OTLP_HEADERS"}}
+		return []Conflict{{Key: "tracing.endpoint", Message: "expected a URL like http://host:4318 or https://host/v1/traces; put credentials into OTEL_EXPORTER_OTLP_HEADERS"}}
 	}
 	return nil
 }

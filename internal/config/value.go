@@ -46,7 +46,7 @@ func (k *Key) read(text string) (reflect.Value, error) {
 		if n, err = flinkunits.ParseUint(text, t.Bits()); err != nil && k.zeroWord != "" {
 			err = fmt.Errorf("%q is neither a whole number nor %s", text, k.zeroWord)
 		} else if n == 0 && k.zeroWord != "" {
-			err = fmt.Errorf("0 is below the least value, %s", k.Min)
+			err = fmt.Errorf("0 is below the minimum, %s", k.Min)
 		}
 		v.SetUint(n)
 	case "decimal":
@@ -68,8 +68,7 @@ func (k *Key) read(text string) (reflect.Value, error) {
 	return v, err
 }
 
-// parseFlag is parse for what flags have always taken too: Go's durations
-// (1m30s, 1.5s) and spellings of true and false.
+// parseFlag is like parse, but also accepts Go's durations (1m30s, 1.5s) and Go's spellings of true and false.
 func (k *Key) parseFlag(text string) (reflect.Value, error) {
 	v, err := k.parse(text)
 	if err == nil {
@@ -88,7 +87,7 @@ func (k *Key) parseFlag(text string) (reflect.Value, error) {
 	return v, err
 }
 
-// word finds the one of Values that the text spells.
+// word returns the word in Values that the text spells.
 func (k *Key) word(text string) (string, error) {
 	if k.syntax == "directory" {
 		return text, checkDirectory(text)
@@ -137,22 +136,20 @@ func readJoin(text string) (string, error) {
 	return strings.Join(out, ","), nil
 }
 
-// openRE is how factories are named (stateserver/backend).
+// openRE matches the names of backend factories (stateserver/backend).
 var openRE = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
-// directorySchemes are those that directories may have. s3a and s3p are what Flink's
-// plugins call s3.
+// directorySchemes lists the allowed schemes of directories. s3a and s3p are the names that Flink's plugins use for s3.
 var directorySchemes = []string{"file", "s3", "s3a", "s3p", "hdfs"}
 
-// checkDirectory looks at what is before the path of a directory. The rest is
-// judged by the nodes, which know what they allow.
+// checkDirectory checks the scheme of a directory's URL. The nodes validate the rest, because only they know what they allow.
 func checkDirectory(text string) error {
 	scheme, rest, ok := strings.Cut(text, ":")
 	switch scheme = strings.ToLower(scheme); {
 	case strings.HasPrefix(text, "/"):
 		return fmt.Errorf("%q has no scheme; a mount that every node has at the same path is written file://%s", text, text)
 	case !ok || !slices.Contains(directorySchemes, scheme) || !strings.HasPrefix(rest, "/"):
-		return fmt.Errorf("%q is no directory; it is written like file:///path, s3://bucket/path or hdfs://host:port/path", text)
+		return fmt.Errorf("%q is not a directory URL; write it like file:///path, s3://bucket/path or hdfs://host:port/path", text)
 	}
 	return nil
 }
@@ -167,7 +164,7 @@ func either(words []string) string {
 // boundsError is a value beyond a bound of its key.
 type boundsError struct {
 	message string
-	// bound is the nearest value that is possible, if that is what counts instead.
+	// bound is the nearest allowed value, if the key uses that value instead of failing.
 	bound reflect.Value
 	above bool
 }
@@ -180,14 +177,14 @@ func (k *Key) checkBounds(v reflect.Value) error {
 		return nil
 	}
 	if k.Min != "" && less(v, k.bound(k.Min)) {
-		return &boundsError{message: fmt.Sprintf("%s is below the least value, %s", k.format(v), k.Min), bound: k.bound(k.Min)}
+		return &boundsError{message: fmt.Sprintf("%s is below the minimum, %s", k.format(v), k.Min), bound: k.bound(k.Min)}
 	}
 	if k.Max != "" && less(k.bound(k.Max), v) {
 		why := ""
 		if k.why != "" {
 			why = ": " + k.why
 		}
-		return &boundsError{message: fmt.Sprintf("%s is above the largest value, %s%s", k.format(v), k.Max, why), bound: k.bound(k.Max), above: true}
+		return &boundsError{message: fmt.Sprintf("%s is above the maximum, %s%s", k.format(v), k.Max, why), bound: k.bound(k.Max), above: true}
 	}
 	return nil
 }
@@ -208,7 +205,7 @@ func less(a, b reflect.Value) bool {
 	return a.Float() < b.Float()
 }
 
-// format writes a value so that parse reads the same.
+// format formats a value so that parse returns the same value.
 func (k *Key) format(v reflect.Value) string {
 	switch x := v.Interface().(type) {
 	case time.Duration:

@@ -22,24 +22,24 @@ type Action string
 
 // The actions.
 const (
-	// Count only notes that the point was met.
+	// Count only records that the point was reached.
 	Count Action = "count"
 	// Kill ends the process with SIGKILL.
 	Kill Action = "kill"
-	// Pause holds up the goroutine that is there, with the locks that it has, until
-	// [Control.Release]. The rest of the process goes on.
+	// Pause blocks the goroutine at the point, with any locks that it holds, until [Control.Release]. The rest of the process
+	// continues.
 	Pause Action = "pause"
-	// Stop is SIGSTOP of the whole process; [Control.Release] and SIGCONT let it go on.
+	// Stop sends SIGSTOP to the whole process. [Control.Release] and SIGCONT resume it.
 	Stop Action = "stop"
 )
 
-// Order is what is to be done at a point, once.
+// Order is an action to be taken once at a point.
 type Order struct {
 	Point  Point  `json:"point"`
 	Action Action `json:"action"`
-	// Nth is which meeting from now on counts, from 1 (0 is 1 too), over all processes.
+	// Nth says on which hit from now on the action is taken, counted from 1 over all processes. 0 means 1.
 	Nth int `json:"nth"`
-	// Pid is whose meetings count; 0: everybody's.
+	// Pid selects the process whose hits count. If it is 0, all processes count.
 	Pid int `json:"pid"`
 }
 
@@ -47,7 +47,7 @@ type Order struct {
 type Meeting struct {
 	Point Point
 	Pid   int
-	// Action is what it does there: Count where nothing was ordered.
+	// Action is what the process does there. It is Count if nothing was ordered.
 	Action Action
 }
 
@@ -57,12 +57,12 @@ type Control struct{ dir string }
 // NewControl creates a directory, and returns a Control that works through it.
 func NewControl(dir string) (*Control, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("make the directory of the crash points: %w", err)
+		return nil, fmt.Errorf("create the directory of the crash points: %w", err)
 	}
 	return &Control{dir: dir}, nil
 }
 
-// Env returns what a process needs in its environment to be reached.
+// Env returns the environment variable that puts a process under this Control.
 func (c *Control) Env() string { return EnvDir + "=" + c.dir }
 
 // Arm gives an order to current and future processes. It replaces an order for the same point that no process has followed yet.
@@ -120,8 +120,7 @@ func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	return m, ok, err
 }
 
-// meet notes a meeting, and takes the order for it if there is one. What it notes is to
-// be seen before the process acts.
+// meet records a hit, and takes the order for it if there is one. The record must be visible before the process acts.
 func (c *Control) meet(p Point, pid int) (m Meeting, err error) {
 	err = c.locked(func() error {
 		o, err := c.read(p)
@@ -182,8 +181,7 @@ func (c *Control) write(o Order) error {
 	return os.WriteFile(c.orderFile(o.Point), raw, 0o644)
 }
 
-// locked runs f while no other process is in the directory. The kernel lets go of the
-// lock of a process that dies.
+// locked runs f while holding the directory's lock. The kernel releases the lock of a process that dies.
 func (c *Control) locked(f func() error) error {
 	l, err := os.OpenFile(filepath.Join(c.dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {

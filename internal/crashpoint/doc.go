@@ -1,4 +1,3 @@
-// Package crashpoint names the places of the code at which a process may be killed, or
-// made to stand still, by a test: see DESIGN.md. It does so in builds with the tag
-// crashpoints; in all others [Hit] is nothing.
+// Package crashpoint names the places in the code at which a test may kill or pause a process; see DESIGN.md. This works only in
+// builds with the tag crashpoints. In all other builds, [Hit] does nothing.
 package crashpoint

@@ -13,14 +13,14 @@ import (
 // Enabled is true if this build has crash points.
 const Enabled = true
 
-// directory is where the process is told what to do; "" for nowhere.
+// directory returns the directory with the test's orders, or "" if there is none.
 var directory = sync.OnceValue(func() string { return os.Getenv(EnvDir) })
 
-// entrance is to the directory, for one goroutine of the process at a time: a process that
-// is stopped must not have the lock of the directory, or all others would stand still too.
+// entrance lets only one goroutine of the process use the directory at a time. A stopped process must not hold the directory's
+// lock, or it would block all other processes.
 var entrance sync.Mutex
 
-// Hit marks that the process has reached a point, and does there what the test has ordered. It may never return.
+// Hit marks that the process has reached a point, and takes the action that the test has ordered there. It may never return.
 func Hit(p Point) {
 	if directory() == "" {
 		return
@@ -30,18 +30,18 @@ func Hit(p Point) {
 	m, err := c.meet(p, os.Getpid())
 	if m.Action == Stop {
 		_ = syscall.Kill(m.Pid, syscall.SIGSTOP)
-		// The kernel takes its time, and who is released has been stopped.
+		// The signal takes a moment to arrive. Block here, so that the process cannot run on before it has stopped.
 		c.hold(m)
 	}
 	entrance.Unlock()
 	if err != nil {
-		// The test waits for a hit in vain, and says so.
+		// The test then times out waiting for the hit, and reports that.
 		fmt.Fprintf(os.Stderr, "crash point %s: %v\n", p, err)
 		return
 	}
 	switch m.Action {
 	case Kill:
-		_ = syscall.Kill(m.Pid, syscall.SIGKILL) // of the process itself it cannot fail
+		_ = syscall.Kill(m.Pid, syscall.SIGKILL) // signalling the own process cannot fail
 		select {}
 	case Pause:
 		c.hold(m)
@@ -49,7 +49,7 @@ func Hit(p Point) {
 	}
 }
 
-// hold waits until the test lets go.
+// hold waits until the test releases the process.
 func (c *Control) hold(m Meeting) {
 	for {
 		if _, err := os.Stat(c.holdFile(m)); err != nil {

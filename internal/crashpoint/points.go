@@ -6,9 +6,9 @@ import "slices"
 // publisher of a sink.
 type Point string
 
-// The points of a checkpoint, in the order in which it meets them.
+// The points of a checkpoint, in the order in which it reaches them.
 const (
-	// BeginCommitted: a checkpoint has begun, and nobody was told.
+	// BeginCommitted: a checkpoint has begun, and no host has been notified.
 	BeginCommitted Point = "leader-begin-committed"
 	// BarrierSent: the barrier is on its way to the operator.
 	BarrierSent Point = "host-barrier-sent"
@@ -29,26 +29,25 @@ const (
 	UploadDone Point = "host-upload-done"
 	// AckSent: the ack is on its way to the log.
 	AckSent Point = "host-ack-sent"
-	// AckApplied: the leader has applied an ack that another node proposed, and has not
-	// answered. If it was the last one, the checkpoint is completed.
+	// AckApplied: the leader has applied an ack that another node proposed, but has not answered yet. If it was the last one, the
+	// checkpoint is completed.
 	AckApplied Point = "leader-ack-applied"
-	// AckAnswered: the host knows that its ack was taken.
+	// AckAnswered: the host knows that its ack was accepted.
 	AckAnswered Point = "host-ack-answered"
-	// CompleteApplied: the host has applied COMPLETED, and told nobody.
+	// CompleteApplied: the host has applied COMPLETED, and has not notified the operator.
 	CompleteApplied Point = "host-complete-applied"
 	// CompleteReceived: the operator knows that the checkpoint is completed, and has
 	// committed no offsets for display.
 	CompleteReceived Point = "operator-complete-received"
 )
 
-// The points of exactly-once output, in the order in which a unit meets them. The rules
-// are those of docs/exactly-once.md.
+// The points of exactly-once output, in the order in which a unit reaches them. The rules are those of docs/exactly-once.md.
 const (
 	// SpoolWritten: output of an operator is in the spool, in a segment that is open.
 	SpoolWritten Point = "host-spool-written"
 	// OutputUploaded: the output for a checkpoint is durable, and no ack names it (E2).
 	OutputUploaded Point = "host-output-uploaded"
-	// OutputAcked: the ack of the output is taken.
+	// OutputAcked: the ack of the output has been accepted.
 	OutputAcked Point = "host-output-acked"
 	// UnitCompleted: the publisher has seen that a checkpoint with one of its units is completed, and has done nothing yet.
 	UnitCompleted Point = "publisher-unit-completed"
@@ -56,8 +55,7 @@ const (
 	ProducerInitialized Point = "publisher-producer-initialized"
 	// MarkerRead: the marker is read, and nothing is done with it (E9, E10).
 	MarkerRead Point = "publisher-marker-read"
-	// Producing: some records of a unit are on their way to the broker. It is met once a
-	// batch at most.
+	// Producing: some records of a unit are on their way to the broker. It is reached at most once per batch.
 	Producing Point = "publisher-producing"
 	// OffsetsSent: the marker is in the transaction, which is open.
 	OffsetsSent Point = "publisher-offsets-sent"
@@ -72,8 +70,7 @@ const (
 	BeginningWritten Point = "publisher-beginning-written"
 	// OpenedRecorded: the log knows that the sink is opened.
 	OpenedRecorded Point = "publisher-opened-recorded"
-	// ClosedWritten: the marker that keeps a sink id closed is written, and nobody was
-	// told (E15).
+	// ClosedWritten: the marker that keeps a sink id closed is written, and has not been reported (E15).
 	ClosedWritten Point = "publisher-closed-written"
 )
 

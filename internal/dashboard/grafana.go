@@ -40,7 +40,7 @@ func (g *grid) panel(v view) object {
 	}
 	if v.kind == "stat" {
 		panel["options"] = object{"colorMode": "none", "graphMode": "none"}
-		targets[0]["instant"] = true // not the last value that there was
+		targets[0]["instant"] = true // the current value, not the last one recorded
 		return g.place(panel, columns/6, 4)
 	}
 	return g.place(panel, columns/3, 8)
@@ -59,7 +59,7 @@ func dashboard(metrics []metric) ([]byte, error) {
 	var row object
 	for _, m := range metrics {
 		if row["title"] != m.section {
-			// Collapsed, so that its queries run only for who opens it.
+			// Collapsed, so that its queries run only when a reader opens it.
 			row = g.place(object{"type": "row", "title": m.section, "collapsed": true, "panels": []object{}}, columns, 1)
 			panels = append(panels, row)
 		}

@@ -34,7 +34,7 @@ func run() error {
 
 // metric is a row of the page.
 type metric struct {
-	// section is the heading above it.
+	// section is the heading above the metric's table.
 	section          string
 	name, kind, help string
 	labels           []string

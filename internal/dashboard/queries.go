@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// view is what a panel shows. Queries use the dashboard's variables: job is the scrape of a cluster, instance a node,
-// job_name a job of Holdfast.
+// view describes the content of a panel. Queries use the dashboard's variables: job is the Prometheus job of a cluster, instance is
+// a node, and job_name is a Holdfast job.
 type view struct {
 	title, description string
 	// kind is a type of Grafana's panels, and unit one of its units.
@@ -17,7 +17,7 @@ type view struct {
 
 type query struct{ expression, legend string }
 
-// What a query selects. The overview is about all nodes.
+// The label selectors of queries. The overview covers all nodes.
 const (
 	ofCluster = `{job="$job"}`
 	ofJobs    = `{job="$job",job_name=~"$job_name"}`
@@ -25,7 +25,7 @@ const (
 	window    = "[$__rate_interval]"
 )
 
-// overview answers first whether all is well, then how the jobs and the nodes are doing.
+// overview shows first whether the cluster is healthy, and then how the jobs and the nodes are doing.
 var overview = []view{
 	stat("Leaders", "1 while the cluster works. At 0 jobs take no checkpoints.", "sum(holdfast_raft_is_leader"+ofCluster+")"),
 	stat("Nodes that are ready", "Nodes and agents that know their leader and keep up with it.", "sum(holdfast_stateserver_ready"+ofCluster+")"),
@@ -95,9 +95,10 @@ func (m metric) view() view {
 	return v
 }
 
-// series says which series of a metric are shown, by which labels, and how those of several nodes become one.
+// series returns the selector for a metric's series, the labels to group them by, and the function that combines the series of
+// several nodes.
 func (m metric) series() (selector string, by []string, combine string) {
-	// Every node reports the same of the replicated state; a sum would count it once for each.
+	// Every node reports the same values for the replicated state, so a sum would count them once per node.
 	replicated := strings.HasPrefix(m.name, "holdfast_coordinator_") || strings.HasPrefix(m.name, "holdfast_keyed_") ||
 		m.name == "holdfast_stateserver_job_dropped_records_total" || m.name == "holdfast_stateserver_operator_records_total"
 	ofAJob := slices.Contains(m.labels, "job_name")
@@ -114,7 +115,7 @@ func (m metric) series() (selector string, by []string, combine string) {
 	return ofNodes, append([]string{"instance"}, m.labels...), combine
 }
 
-// unit is that of the panel; of a counter it shows the rate.
+// unit returns the unit of a metric's panel. For a counter, that is the unit of its rate.
 func (m metric) unit() string {
 	for _, u := range []struct{ suffix, unit string }{
 		{"_bytes_total", "Bps"}, {"_seconds_total", "percentunit"}, {"_ratio", "percentunit"}, {"_seconds", "s"}, {"_bytes", "bytes"},

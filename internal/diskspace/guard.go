@@ -15,9 +15,10 @@ import (
 const (
 	// Copies are downloaded up to sparePercent of the allowance, and evicted down to evictPercent.
 	sparePercent, evictPercent = 65, 70
-	// warnPercent of the allowance is where copies are evicted, and a warning follows if that is not enough.
+	// warnPercent is the share of the allowance at which copies are evicted. A warning follows if that is not enough.
 	warnPercent = 80
-	// stopPercent is where the largest job is stopped. The rest lets the others work until its files are gone.
+	// stopPercent is the share at which the largest job is stopped. The remaining space lets the other jobs work until that job's
+	// files are gone.
 	stopPercent = 95
 )
 
@@ -29,21 +30,21 @@ type Config struct {
 	// Dir has the files of jobs. A file or directory two levels below it whose name begins with the id of a subtask
 	// and a dash belongs to the job of that subtask.
 	Dir string
-	// Limit bounds all files below Dir; 0 leaves only the bound of the file system.
+	// Limit limits the total size of the files below Dir. If it is 0, only the file system's size limits them.
 	Limit int64
 	// JobOf returns the job of a subtask, or "". Runs reports whether a job is neither suspended nor ended.
 	JobOf func(subtask uint64) string
 	Runs  func(job string) bool
 	// Evict removes files that are only kept to save downloads, of about the given size in all.
 	Evict func(bytes int64)
-	// Stopped is closed when Measure is no longer called. From then on writes fail where they would wait.
+	// Stopped is closed when the owner stops calling Measure. From then on, writes fail instead of waiting.
 	Stopped <-chan struct{}
-	// Space returns the size of the file system and its free bytes. nil asks the operating system.
+	// Space returns the size of the file system and its free bytes. If Space is nil, the operating system is asked.
 	Space func() (total, free int64, err error)
 }
 
-// Guard shares out the disk space of one node. Its methods may be called concurrently, except Measure.
-// Those for writers do nothing on a nil Guard.
+// Guard shares out the disk space of one node. Its methods may be called concurrently, except Measure. The methods for writers do
+// nothing on a nil Guard.
 type Guard struct {
 	cfg Config
 	// Due receives when a writer wants Measure to be called soon.
@@ -51,8 +52,8 @@ type Guard struct {
 
 	mu        sync.Mutex
 	allowance int64
-	// byJob has the bytes of each job, and under "" those of temporary files and copies. It is what was
-	// measured last plus what was written since, which since has by itself.
+	// byJob holds the bytes of each job, and under "" the bytes of temporary files and copies. Each value is the last measurement
+	// plus the bytes written since then. since holds only the bytes written since then.
 	byJob, since map[string]int64
 	used         int64            // the sum of byJob
 	unlinked     int64            // bytes of open files without a name
@@ -119,8 +120,8 @@ func (g *Guard) largest(match func(job string) bool) (largest string) {
 
 func anyJob(string) bool { return true }
 
-// tooMuch reports whether the files of jobs, without temporary ones, pass the mark at which the largest job is
-// stopped once n bytes are added. The caller holds mu.
+// tooMuch reports whether adding n bytes would push the files of jobs, excluding temporary files, past the mark at which the
+// largest job is stopped. The caller holds mu.
 func (g *Guard) tooMuch(n int64) bool { return g.used-g.byJob[""]+n > g.share(stopPercent) }
 
 // fits reports whether a job may write n bytes now. The caller holds mu.
@@ -160,8 +161,8 @@ func (g *Guard) Take(ctx context.Context, job string, n int) error {
 	return nil
 }
 
-// TakeTemporary counts n bytes of a file that belongs to no job, such as a download for a savepoint. Nobody
-// could be suspended to make room for it, so it returns ErrFull if a fresh measurement shows none.
+// TakeTemporary counts n bytes of a file that belongs to no job, such as a download for a savepoint. No job can be suspended to
+// make room for such a file, so it returns ErrFull if a fresh measurement shows no room.
 func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	if g == nil {
 		return nil
@@ -182,7 +183,7 @@ func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	return nil
 }
 
-// Spare counts n bytes of a copy that nobody has to wait for, or reports that the space is better left to jobs.
+// Spare counts n bytes of an optional copy. It returns false if the space should be left to jobs.
 func (g *Guard) Spare(n int64) bool {
 	if g == nil {
 		return true

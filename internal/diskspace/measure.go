@@ -15,9 +15,9 @@ import (
 
 // Usage is the result of a measurement.
 type Usage struct {
-	// Used is the size of all files, and Allowance what it may be.
+	// Used is the total size of all files, and Allowance is their limit.
 	Used, Allowance int64
-	// Limited is set if the allowance is Config.Limit, and not what the file system leaves.
+	// Limited is set if the allowance comes from Config.Limit, and not from the free space of the file system.
 	Limited bool
 	// ByJob has the bytes of each job.
 	ByJob map[string]int64
@@ -27,10 +27,9 @@ type Usage struct {
 	Suspend string
 }
 
-// allowance returns what the files of jobs may take of a file system. A tenth of it stays free for the Raft log.
-// If other programs have left less than a fifth, jobs and the log each get half of that, so that small jobs
-// still run on a large disk that is nearly full. A few MiB are always allowed: to suspend jobs that small would not
-// help a disk that others have filled.
+// allowance returns how much of a file system the files of jobs may use. A tenth stays free for the Raft log. If other programs
+// have left less than a fifth, jobs and the log each get half of the remainder, so that small jobs still run on a large disk that
+// is nearly full. A few MiB are always allowed, because suspending such small jobs would not help a disk that others have filled.
 func allowance(total, free, used int64) int64 {
 	available := free + used
 	return max(available-total/10, available/2, min(64<<20, total/8))
@@ -65,7 +64,7 @@ func (g *Guard) Measure() (Usage, error) {
 	return u, err
 }
 
-// measureOnce replaces the counts by what is on the disk. excess is how many bytes of copies should be evicted.
+// measureOnce replaces the counts with the sizes on the disk. excess is how many bytes of copies should be evicted.
 func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	g.mu.Lock()
 	clear(g.since)
@@ -85,7 +84,7 @@ func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 		u.Used += n
 	}
 	u.Allowance = allowance(total, free, u.Used)
-	if total == 0 { // some network file systems do not tell
+	if total == 0 { // some network file systems report no size
 		u.Allowance = math.MaxInt64
 	}
 	if g.cfg.Limit > 0 && g.cfg.Limit <= u.Allowance {
@@ -108,7 +107,7 @@ func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	return u, wanted - g.share(evictPercent), nil
 }
 
-// judge returns the job to warn of and the job to suspend. The caller holds mu.
+// judge returns the job to warn about and the job to suspend. The caller holds mu.
 func (g *Guard) judge(runs map[string]bool) (warn, suspend string) {
 	largest := g.largest(anyJob)
 	if g.used > g.share(warnPercent) {
@@ -122,7 +121,7 @@ func (g *Guard) judge(runs map[string]bool) (warn, suspend string) {
 	}
 	switch {
 	case !g.tooMuch(wanted):
-		return warn, "" // whoever waits does so for temporary files
+		return warn, "" // any waiting writers are blocked by temporary files
 	case runs[largest]:
 		return largest, largest
 	}
@@ -134,7 +133,7 @@ func (g *Guard) judge(runs map[string]bool) (warn, suspend string) {
 func (g *Guard) walk() (map[string]int64, error) {
 	byJob, seen := map[string]int64{}, map[uint64]bool{}
 	job, depth := "", strings.Count(filepath.Clean(g.cfg.Dir), string(filepath.Separator))
-	copies := map[uint64]int64{} // files of no job, which may turn out to be links to those of one
+	copies := map[uint64]int64{} // files that belong to no job, but may be links to a job's files
 	err := filepath.WalkDir(filepath.Clean(g.cfg.Dir), func(path string, e fs.DirEntry, err error) error {
 		var info fs.FileInfo
 		if err == nil {
@@ -180,7 +179,7 @@ func (g *Guard) owner(name string) string {
 	return g.cfg.JobOf(subtask)
 }
 
-// space returns the size and the free bytes of the file system that has a directory, or would have it.
+// space returns the size and the free bytes of the file system that contains a directory, which need not exist yet.
 func space(dir string) (total, free int64, err error) {
 	var s syscall.Statfs_t
 	for err = syscall.Statfs(dir, &s); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); err = syscall.Statfs(dir, &s) {

@@ -74,7 +74,7 @@ func FormatDuration(d time.Duration) string {
 
 var isoPattern = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:\.(\d{1,9}))?S)?)?$`)
 
-// parseISO tells with ok whether the text means to be ISO 8601.
+// parseISO parses an ISO 8601 duration. ok reports whether the text looks like one.
 func parseISO(text string) (d time.Duration, ok bool, err error) {
 	trimmed := strings.ToUpper(strings.TrimSpace(text))
 	if !strings.HasPrefix(trimmed, "P") {

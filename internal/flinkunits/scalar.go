@@ -19,14 +19,14 @@ func ParseBool(text string) (bool, error) {
 	return false, fmt.Errorf("%.100q is neither true nor false", text)
 }
 
-// ParseUint reads a whole number from 0 that fits the given number of bits.
+// ParseUint reads a non-negative whole number that fits the given number of bits.
 func ParseUint(text string, bits int) (uint64, error) {
 	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, bits)
 	if errors.Is(err, strconv.ErrRange) {
 		return 0, fmt.Errorf("%.100s is above the largest value, %d", text, uint64(math.MaxUint64)>>(64-bits))
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%.100q is not a whole number from 0", text)
+		return 0, fmt.Errorf("%.100q is not a non-negative whole number", text)
 	}
 	return n, nil
 }

@@ -1,5 +1,5 @@
-// Package grpccodec is gRPC's codec for protocol buffers with a pool of buffers of its own. That of gRPC takes 1 MiB for each message
-// above 32 KiB and clears all of it, which costs more than the message where records come in batches.
+// Package grpccodec is gRPC's codec for protocol buffers with its own buffer pool. gRPC's pool takes 1 MiB for each message above
+// 32 KiB and clears all of it, which costs more than the message itself when records come in batches.
 package grpccodec
 
 import (
@@ -58,13 +58,13 @@ func Join(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buf
 // Buffers returns the pool, for the frames of a connection. Unlike gRPC's pool, it does not clear a buffer before a frame is read into it.
 func Buffers() mem.BufferPool { return buffers }
 
-// buffers are those of all connections.
+// buffers is the pool that all connections share.
 var buffers = new(pool)
 
-// pool has buffers by their size, a power of two. They are given out as they are.
+// pool holds buffers by their size, which is a power of two. They are handed out without being cleared.
 type pool [maxBits + 1]sync.Pool
 
-// maxBits is for the largest messages that there are.
+// maxBits is the base-2 logarithm of the largest message size.
 const maxBits = 24
 
 // Get implements [mem.BufferPool].

@@ -24,17 +24,16 @@ const (
 
 // Settings say how a client's connections are secured. If all fields are empty, TLS is off.
 type Settings struct {
-	// Files: CA is what turns TLS on; certificate and key are for nodes that
-	// demand one.
+	// Files names the TLS files. Setting the CA turns TLS on. The certificate and the key are for nodes that require one.
 	Files tlsfiles.Files
-	// ServerName is what the nodes' certificates must be for, instead of the host
-	// that is dialed; ServerNameSetting is where it came from.
+	// ServerName is the name that the nodes' certificates must have, instead of the dialed host. ServerNameSetting names the
+	// setting that it came from.
 	ServerName, ServerNameSetting string
-	// Token is presented with or without TLS. Environment and Override leave it out: their lines are printed.
+	// Token is presented with or without TLS. Environment and Override omit it, because their results are printed.
 	Token Token
 }
 
-// FromEnvironment returns the settings of TLS of a process.
+// FromEnvironment returns the TLS settings of a process.
 func FromEnvironment(getenv func(string) string) Settings {
 	file := func(name string) tlsfiles.File { return tlsfiles.File{Setting: name, Name: getenv(name)} }
 	return Settings{
@@ -68,8 +67,7 @@ func (s Settings) Override() []string {
 	}
 }
 
-// check tells what is set in vain: a client that means to have TLS must not go
-// without.
+// check returns an error if a setting would have no effect, so that a client that expects TLS never runs without it.
 func (s Settings) check() error {
 	if m := s.Files.Incomplete(); m != nil {
 		return m
@@ -107,7 +105,7 @@ func (s Settings) Open() (*Client, error) {
 	return &Client{files: files, serverName: s.ServerName, bearer: bearer}, nil
 }
 
-// Bearer presents the token of the settings.
+// Bearer returns the Bearer that presents the token of the settings.
 func (c *Client) Bearer() *Bearer {
 	if c == nil {
 		return nil
@@ -134,8 +132,8 @@ func (c *Client) For(address string) *Credentials {
 	return c.Credentials()
 }
 
-// Credentials implement credentials.TransportCredentials, and remember why a
-// handshake failed: gRPC only keeps the text.
+// Credentials implement credentials.TransportCredentials, and remember why a handshake failed, because gRPC keeps only the text of
+// the error.
 type Credentials struct {
 	credentials.TransportCredentials
 	client  *Client
@@ -154,14 +152,13 @@ func (c *Credentials) Refusal() error {
 	return nil
 }
 
-// ClientHandshake implements credentials.TransportCredentials. Each connection
-// takes the files as they are now.
+// ClientHandshake implements credentials.TransportCredentials. Each connection uses the current content of the files.
 func (c *Credentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if c.client == nil {
 		return c.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	}
 	if c.client.serverName != "" {
-		authority = c.client.serverName // what gRPC compares the certificate with
+		authority = c.client.serverName // gRPC verifies the certificate against this name
 	}
 	now := credentials.NewTLS(c.client.files.Client("", protocol))
 	conn, auth, err := now.ClientHandshake(ctx, authority, raw)
@@ -184,15 +181,14 @@ func (c *Credentials) Info() credentials.ProtocolInfo {
 	return c.TransportCredentials.Info()
 }
 
-// Clone implements credentials.TransportCredentials. Clones share what they
-// remember.
+// Clone implements credentials.TransportCredentials. Clones share the last refusal.
 func (c *Credentials) Clone() credentials.TransportCredentials {
 	clone := *c
 	return &clone
 }
 
-// explainedConn says what an alert means: in TLS 1.3 a node refuses a
-// certificate when the client's handshake is over.
+// explainedConn turns TLS alerts into readable errors. In TLS 1.3, a node rejects a certificate only after the client's handshake
+// has completed.
 type explainedConn struct {
 	net.Conn
 	refusal *atomic.Pointer[error]

@@ -1,6 +1,5 @@
-// Package grpctls secures gRPC connections with certificates from files that may
-// change while connections come and go (see tlsfiles), and says in words what a
-// failed handshake means.
+// Package grpctls secures gRPC connections with certificates from files that may change while connections come and go (see
+// tlsfiles), and explains failed handshakes in plain words.
 package grpctls
 
 import (
@@ -21,14 +20,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// protocol is what gRPC speaks.
+// protocol is the ALPN name of gRPC's protocol.
 const protocol = "h2"
 
-// lingerFor is how long the server waits for a client that it refused to close
-// its end, so that the reason gets there.
+// lingerFor is how long the server waits for a rejected client to close its end, so that the client receives the reason.
 const lingerFor = time.Second
 
-// server wraps gRPC's own TLS with words for the log.
+// server wraps gRPC's TLS credentials, and logs readable reasons for failed handshakes.
 type server struct {
 	credentials.TransportCredentials
 	log *slog.Logger
@@ -43,7 +41,7 @@ func NewServer(files *tlsfiles.Source, log *slog.Logger) credentials.TransportCr
 // tlsRecord is the first byte of a connection with TLS.
 const tlsRecord = 22
 
-// firstByte is a connection whose first byte was looked at.
+// firstByte is a connection whose first byte has been peeked at.
 type firstByte struct {
 	net.Conn
 	seen []byte
@@ -59,8 +57,8 @@ func (c *firstByte) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// ServerHandshake implements credentials.TransportCredentials. Who may open a Unix socket is a matter of its file: there
-// clients may come without TLS.
+// ServerHandshake implements credentials.TransportCredentials. Clients on a Unix socket may connect without TLS, because the file's
+// permissions control access.
 func (s *server) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if raw.LocalAddr().Network() == "unix" {
 		first := make([]byte, 1)
@@ -81,7 +79,7 @@ func (s *server) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, 
 		return conn, info, nil
 	}
 	if errors.Is(err, io.EOF) {
-		// It came and went without a word, as a health check of a port does.
+		// The client disconnected without sending anything, as a port health check does.
 		return nil, nil, err
 	}
 	reason := tlsfiles.ExplainAccept(err)
@@ -98,9 +96,8 @@ func (s *server) Clone() credentials.TransportCredentials {
 	return &server{s.TransportCredentials.Clone(), s.log}
 }
 
-// heldConn is not closed while it is held: gRPC would close it before the other
-// end has learned why. Whoever gave it closes it after a failed handshake.
-// What is read meanwhile is kept: it may turn out not to be TLS.
+// heldConn ignores Close while it is held, because gRPC would close it before the peer has learned the reason. The caller closes it
+// after a failed handshake. Bytes read meanwhile are kept, since they may turn out not to be TLS.
 type heldConn struct {
 	net.Conn
 	hold atomic.Bool
@@ -124,18 +121,16 @@ func (c *heldConn) Close() error {
 	return c.Conn.Close()
 }
 
-// needsTLS is what a client without TLS is told.
+// needsTLS is the message for a client without TLS.
 const needsTLS = "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/security.md"
 
-// NeedsTLS reports whether a call failed because it came without TLS to a port that
-// has it.
+// NeedsTLS reports whether a call failed because it was made without TLS to a port that requires TLS.
 func NeedsTLS(err error) bool { return err != nil && strings.Contains(err.Error(), needsTLS) }
 
-// sayGoodbye tells a client that speaks HTTP/2 without TLS what is wrong, in its
-// own words: a GOAWAY with INADEQUATE_SECURITY (RFC 9113, 6.8 and 7). It waits for a
-// call, because a client that has none yet says only that the connection is closing;
-// and it names the last possible stream, because a call that counts as not received
-// would be made again. Nothing of the node is behind it.
+// sayGoodbye tells a client that speaks HTTP/2 without TLS what is wrong, by sending a GOAWAY with INADEQUATE_SECURITY (RFC 9113,
+// 6.8 and 7). It first waits for a call, because a client without a call reports only that the connection is closing. It names the
+// highest possible stream, because a call that counts as not received would be retried. The connection never reaches the node's
+// services.
 func sayGoodbye(raw net.Conn, seen []byte) {
 	if raw.SetDeadline(time.Now().Add(lingerFor)) != nil {
 		return
@@ -154,9 +149,9 @@ func sayGoodbye(raw net.Conn, seen []byte) {
 		}
 	}
 	if err == nil {
-		_ = f.WriteGoAway(1<<31-1, http2.ErrCodeInadequateSecurity, []byte(needsTLS)) // whoever is gone needs no reason
+		_ = f.WriteGoAway(1<<31-1, http2.ErrCodeInadequateSecurity, []byte(needsTLS)) // a client that is gone needs no reason
 	}
 }
 
-// maxGoodbye bounds what is read of a client without TLS.
+// maxGoodbye limits the bytes that are read from a client without TLS.
 const maxGoodbye = 64 << 10

@@ -22,13 +22,13 @@ const (
 	TokenFileVariable = "HOLDFAST_TOKEN_FILE"
 )
 
-// maxTokenBytes is half of what a node takes of headers.
+// maxTokenBytes is half of a node's limit for headers.
 const maxTokenBytes = 32 << 10
 
 // Token says where a client's token comes from. If Value and File are empty, the client has none.
 type Token struct {
 	Value, File string
-	// ValueSetting and FileSetting are where they came from, for errors.
+	// ValueSetting and FileSetting name the settings that Value and File came from, for errors.
 	ValueSetting, FileSetting string
 }
 
@@ -51,7 +51,7 @@ func (t Token) Environment() []string {
 	return []string{TokenVariable + "=" + t.Value, TokenFileVariable + "=" + t.File}
 }
 
-// read gives the token as it is now. No error has it.
+// read returns the current token. Errors never contain the token.
 func (t Token) read() (string, error) {
 	text, setting := t.Value, t.ValueSetting
 	if t.File != "" {
@@ -68,10 +68,10 @@ func (t Token) read() (string, error) {
 	return text, nil
 }
 
-// Bearer presents a token. A nil one presents none.
+// Bearer presents a token. A nil Bearer presents no token.
 type Bearer struct {
 	token Token
-	// last is used while the file cannot be: it may be in the middle of a change.
+	// last is used while the file cannot be read, because it may be in the middle of being replaced.
 	last atomic.Pointer[string]
 }
 
@@ -125,7 +125,7 @@ func onThisMachine(address string) bool {
 	return strings.HasPrefix(address, "unix:") || err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
-// notSent is as final as the refusal of a node.
+// notSent returns the error for a token that was withheld. It is permanent, like a node's refusal.
 func notSent(address string) error {
 	st := status.Newf(codes.Unauthenticated, "the token is not sent to %s, because the connection has no TLS and may leave this machine; set %s", address, CAVariable)
 	if detailed, err := st.WithDetails(&errdetails.ErrorInfo{Reason: "UNAUTHENTICATED", Domain: "holdfast", Metadata: map[string]string{"outcome": "final"}}); err == nil {

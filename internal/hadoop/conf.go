@@ -1,5 +1,4 @@
-// Package hadoop reads what Hadoop's configuration says to who names a directory without
-// a name node.
+// Package hadoop reads the default name node from Hadoop's configuration, for directories that name none.
 package hadoop
 
 import (
@@ -33,7 +32,7 @@ func below(variable, path string) string {
 	return ""
 }
 
-// defaultIn reads a core-site.xml. The last value of a name counts.
+// defaultIn returns the default name node in a core-site.xml. If a property appears several times, the last value counts.
 func defaultIn(raw []byte) string {
 	var file struct {
 		Properties []struct {
@@ -48,7 +47,7 @@ func defaultIn(raw []byte) string {
 	for _, p := range file.Properties {
 		values[strings.TrimSpace(p.Name)] = strings.TrimSpace(p.Value)
 	}
-	url := cmp.Or(values["fs.defaultFS"], values["fs.default.name"]) // the latter until Hadoop 2
+	url := cmp.Or(values["fs.defaultFS"], values["fs.default.name"]) // fs.default.name is the name before Hadoop 2
 	rest, ok := strings.CutPrefix(url, "hdfs://")
 	if !ok {
 		return ""

@@ -16,25 +16,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// countable: there is a way to count on this platform.
+// countable is true if instructions can be counted on this platform.
 const countable = true
 
 // childVariable tells a test binary that it is the one whose instructions are counted.
 const childVariable = "HOLDFAST_TEST_INSTRUCTIONS"
 
-// childEnv takes out of the child what differs from run to run (garbage collection,
-// preemption, samples of the heap) and from processor to processor: copying and clearing
-// memory have a variant for each of these features.
+// childEnv turns off the sources of variation in the child. Garbage collection, preemption and heap sampling differ between runs.
+// The CPU features differ between processors, and each has its own variant of copying and clearing memory.
 var childEnv = []string{
 	childVariable + "=1", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=off",
 	"GODEBUG=asyncpreemptoff=1,memprofilerate=0,cpu.erms=off,cpu.fsrm=off,cpu.avx=off,cpu.avx2=off,cpu.avx512f=off",
 }
 
-// patience is how long a child may take. It is a bound for one that stands still, and no
-// claim about speed.
+// patience is how long a child may take. It guards against a hanging child, and says nothing about speed.
 const patience = time.Minute
 
-// mark is a signal of the child to itself, at which its tracer sees it stop.
+// mark is the signal that the child sends itself, so that its tracer sees it stop.
 const mark = unix.SIGUSR1
 
 func inChild() bool { return os.Getenv(childVariable) != "" }
@@ -43,14 +41,13 @@ func stop() {
 	_, _, _ = syscall.RawSyscall(unix.SYS_TGKILL, uintptr(os.Getpid()), uintptr(unix.Gettid()), uintptr(mark))
 }
 
-// count runs the named test again, as a child, and counts the instructions of the thread
-// that marks a beginning, up to its next mark. Of the batches that are marked the cheapest
-// counts: now and then one needs more memory than the others, or a message comes.
+// count runs the named test again in a child process, and counts the instructions of the marking thread from one mark to the next.
+// The cheapest of the marked batches counts, because now and then a batch needs more memory than the others, or receives a message.
 func count(test string, profiled bool) (best steps, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // what traces a process is a thread; it ends with this goroutine
+		runtime.LockOSThread() // a tracer is a thread, which ends with this goroutine
 		best, err = countHere(test, profiled)
 	}()
 	<-done
@@ -122,7 +119,7 @@ func (c child) wait(tid int, status *unix.WaitStatus) (int, error) {
 	}
 }
 
-// begin takes the child over where its program begins.
+// begin takes control of the child at the start of its program.
 func (c child) begin() error {
 	var status unix.WaitStatus
 	if _, err := c.wait(c.pid, &status); err != nil {
@@ -134,7 +131,7 @@ func (c child) begin() error {
 	return c.fixRandom()
 }
 
-// batch counts from the next mark to the one behind it.
+// batch counts the instructions from the next mark to the one after it.
 func (c child) batch(profiled bool) (s steps, err error) {
 	tid, err := c.runToMark()
 	if err != nil {
@@ -172,8 +169,8 @@ func (c child) batch(profiled bool) (s steps, err error) {
 	}
 }
 
-// fixRandom overwrites the 16 random bytes that the kernel gives a new process. Go's seeds
-// of maps and hashes come from them: with the same bytes the same keys collide.
+// fixRandom overwrites the 16 random bytes that the kernel gives a new process. Go derives the seeds of maps and hashes from them,
+// so with the same bytes the same keys collide.
 func (c child) fixRandom() error {
 	const atRandom = 25 // AT_RANDOM in linux/auxvec.h
 	auxv, err := os.ReadFile("/proc/" + strconv.Itoa(c.pid) + "/auxv")
@@ -215,7 +212,7 @@ func (c child) runToMark() (int, error) {
 		switch signal {
 		case mark:
 			return tid, nil
-		case unix.SIGTRAP, unix.SIGSTOP: // a thread was made, and is new
+		case unix.SIGTRAP, unix.SIGSTOP: // a thread was created, or has just started
 			signal = 0
 		}
 		if err := proceed(tid, signal); err != nil {
@@ -224,8 +221,8 @@ func (c child) runToMark() (int, error) {
 	}
 }
 
-// proceed lets a thread run on, with a signal or 0. One that is gone, or has not stopped
-// yet and will be waited for, is no error.
+// proceed resumes a thread, with a signal or 0. It is not an error if the thread is gone, or has not stopped yet and will be waited
+// for.
 func proceed(tid int, signal unix.Signal) error {
 	if err := unix.PtraceCont(tid, int(signal)); !errors.Is(err, unix.ESRCH) {
 		return err
@@ -233,7 +230,7 @@ func proceed(tid int, signal unix.Signal) error {
 	return nil
 }
 
-// threads are those that the child has.
+// threads returns the ids of the child's threads.
 func (c child) threads() (tids []int, err error) {
 	tasks, err := os.ReadDir("/proc/" + strconv.Itoa(c.pid) + "/task")
 	for _, task := range tasks {
@@ -244,9 +241,9 @@ func (c child) threads() (tids []int, err error) {
 	return tids, err
 }
 
-// freezeOthers stops the other threads. The one in hand has the only right to run Go code
-// (GOMAXPROCS), so that they wait, but for the runtime's monitor, which would now and then
-// take it away. They are stopped where they wait in the kernel, and so hold no lock.
+// freezeOthers stops all threads but one. Only that thread may run Go code (GOMAXPROCS), so the others are waiting anyway, except
+// for the runtime's monitor, which would occasionally preempt it. They are stopped while they wait in the kernel, and so hold no
+// lock.
 func (c child) freezeOthers(but int) error {
 	threads, err := c.threads()
 	if err != nil {
@@ -262,7 +259,7 @@ func (c child) freezeOthers(but int) error {
 	return nil
 }
 
-// freeze stops a thread; false: it did not wait, and runs on.
+// freeze stops a thread. It returns false if the thread was not waiting, and keeps running.
 func (c child) freeze(tid int) (frozen bool, err error) {
 	var status unix.WaitStatus
 	if err := unix.Tgkill(c.pid, tid, unix.SIGSTOP); errors.Is(err, unix.ESRCH) {

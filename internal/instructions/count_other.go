@@ -4,7 +4,7 @@ package instructions
 
 import "fmt"
 
-// countable: there is a way to count on this platform.
+// countable is true if instructions can be counted on this platform.
 const countable = false
 
 func inChild() bool { return false }
@@ -12,5 +12,5 @@ func inChild() bool { return false }
 func stop() {}
 
 func count(string, bool) (steps, error) {
-	return steps{}, fmt.Errorf("%w: it is done on Linux with amd64 alone", errRefused)
+	return steps{}, fmt.Errorf("%w: counting works only on Linux with amd64", errRefused)
 }

@@ -1,13 +1,10 @@
-// Package instructions is a gate on what the hottest functions cost: instructions for a
-// record and allocations for a batch, and never time. Both are counted, so they are the
-// same with every run, whatever else the machine does.
+// Package instructions limits the cost of the hottest functions: instructions per record and allocations per batch, never time.
+// Both are counted, so they are the same in every run, whatever else the machine does.
 //
-// A test that calls [Check] is run a second time, as a child process that this one goes
-// through step by step. The limits are in testdata/instructions.json of the package whose
-// functions they are: what was counted when `make instructions` last wrote them. A tenth
-// more is allowed, because another version of Go translates a little differently. Who
-// makes a function dearer on purpose, or cheaper, writes them anew with that command, and
-// its commit shows by how much.
+// A test that calls [Check] is run a second time, in a child process that this process single-steps. The limits are in
+// testdata/instructions.json of the package under test, and are the counts from the last run of `make instructions`. A tenth more
+// is allowed, because other versions of Go compile slightly differently. If you make a function more or less expensive on purpose,
+// rewrite the limits with that command. The commit then shows the difference.
 package instructions
 
 import (
@@ -36,21 +33,21 @@ var (
 // limitsFile is in the directory of the package under test.
 const limitsFile = "testdata/instructions.json"
 
-// errRefused is a machine that does not let a process go step by step.
+// errRefused means that the machine does not allow single-stepping a process.
 var errRefused = errors.New("instructions cannot be counted here")
 
 // Cost counts the instructions and allocations of a function.
 type Cost struct {
-	// Instructions are those of a record, on average over a batch.
+	// Instructions is the average number of instructions per record in a batch.
 	Instructions float64 `json:"instructions_a_record"`
-	// Allocations are those of a whole batch.
+	// Allocations is the number of allocations for a whole batch.
 	Allocations uint64 `json:"allocations_a_batch"`
 }
 
-// room is what a cost may be above the one in the file.
+// room is the factor by which a cost may exceed the recorded cost.
 const room = 1.1
 
-// over names what is above the limits.
+// over describes the counts that exceed the limits.
 func (c Cost) over(l Cost) (found []string) {
 	if limit := l.Instructions * room; c.Instructions > limit {
 		found = append(found, fmt.Sprintf("a record takes %.1f instructions, at most %.1f are allowed (%.1f and a tenth)", c.Instructions, limit, l.Instructions))
@@ -61,14 +58,13 @@ func (c Cost) over(l Cost) (found []string) {
 	return found
 }
 
-// steps are instructions that were done.
+// steps counts executed instructions.
 type steps struct {
 	all int64
-	at  map[uintptr]int64 // the same by address, if that was wanted
+	at  map[uintptr]int64 // the counts by address, if a profile was requested
 }
 
-// rounds is how often a batch is done. The first ones warm up, and the last ones are
-// counted.
+// rounds is how often a batch is run. The first rounds warm up, and the last ones are counted.
 const rounds, counted = 5, 2
 
 // Meter marks the start and the end of the work that is measured.
@@ -98,7 +94,7 @@ func (m *Meter) Begin() {
 	}
 }
 
-// End is the end of a batch.
+// End marks the end of a batch.
 func (m *Meter) End() {
 	if !m.open {
 		return
@@ -112,8 +108,8 @@ func (m *Meter) End() {
 	m.open = false
 }
 
-// allocations runs the batches here. On one processor other goroutines, which allocate
-// too, seldom come in between.
+// allocations runs the batches in this process and counts their allocations. It uses one processor, so that other goroutines, which
+// allocate too, rarely interfere.
 func allocations(run func(m *Meter)) uint64 {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	m := Meter{allocations: math.MaxUint64}
@@ -121,7 +117,7 @@ func allocations(run func(m *Meter)) uint64 {
 	return m.allocations
 }
 
-// settled is mallocs once other goroutines have done what they had to do.
+// settled returns the allocation count once other goroutines have finished their pending work.
 func settled() uint64 {
 	before := mallocs()
 	for range 100 {
@@ -144,9 +140,8 @@ func mallocs() uint64 {
 // Check fails the test if the work that run does between Begin and End, with the given records per batch, exceeds the package's limits for
 // this test. run is called both here and in a child process, so the test must have no other effects.
 //
-// Where instructions cannot be counted only allocations are compared, and the test is
-// skipped with the reason; in CI (CI=true) it fails, because a gate that is open
-// everywhere is none.
+// If instructions cannot be counted, only allocations are compared, and the test is skipped with the reason. In CI (CI=true) it
+// fails instead, so that the check cannot be skipped everywhere.
 func Check(t *testing.T, records int, run func(m *Meter)) {
 	t.Helper()
 	switch {
@@ -183,7 +178,7 @@ func Check(t *testing.T, records int, run func(m *Meter)) {
 	}
 }
 
-// compare fails the test for what costs more than its limits.
+// compare fails the test if a cost exceeds its limits.
 func compare(t *testing.T, c Cost) {
 	t.Helper()
 	limits, err := read()
@@ -197,11 +192,11 @@ func compare(t *testing.T, c Cost) {
 	}
 }
 
-// byFunction sums a profile up, the largest first; inlined functions are told apart.
+// byFunction sums a profile by function, largest first. Inlined functions are listed separately.
 func byFunction(profile map[uintptr]int64, records int) (lines []string) {
 	sums := map[string]int64{}
 	for pc, n := range profile {
-		f, _ := runtime.CallersFrames([]uintptr{pc + 1}).Next() // it takes return addresses
+		f, _ := runtime.CallersFrames([]uintptr{pc + 1}).Next() // CallersFrames expects return addresses
 		sums[f.Function] += n
 	}
 	names := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })

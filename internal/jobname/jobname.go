@@ -1,4 +1,4 @@
-// Package jobname says what jobs, operators and states may be called.
+// Package jobname defines the valid names of jobs, operators and states.
 package jobname
 
 import "regexp"

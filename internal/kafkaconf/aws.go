@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
-// awsLogin is what the properties say of AWS_MSK_IAM.
+// awsLogin holds the properties for AWS_MSK_IAM.
 type awsLogin struct{ key, secret, session string }
 
-// sasl makes the mechanism. Without a key a program has those of its surroundings, as with the tools of AWS: variables,
-// ~/.aws, the role of the pod, the task or the machine.
+// sasl returns the mechanism. Without a key, it looks for credentials as the AWS tools do: in environment variables, in ~/.aws, and
+// in the role of the pod, the task or the machine.
 func (l *awsLogin) sasl() sasl.Mechanism {
 	if l.key != "" {
 		return aws.Auth{AccessKey: l.key, SecretKey: l.secret, SessionToken: l.session}.AsManagedStreamingIAMMechanism()

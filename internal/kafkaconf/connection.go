@@ -18,25 +18,25 @@ import (
 // [Connection.Setters] and [Table.Parse].
 type Connection struct {
 	servers   []string
-	port      string // of servers that name none; empty: each has to name one
+	port      string // the default port of servers; if empty, each must name one
 	clientID  string
 	protocol  string // security.protocol
 	login     login
-	material  map[string]string // PEM, or the name of a file with it, by property
+	material  map[string]string // PEM, or the name of a PEM file, by property
 	hostCheck string            // ssl.endpoint.identification.algorithm
 
 	verify string // enable.ssl.certificate.verification
 	family string // broker.address.family
 	// revoked is the file with lists of revoked certificates: ssl.crl.location.
 	revoked string
-	// Of librdkafka alone: a password of the key, and PKCS#12 with its own.
+	// Only librdkafka has these: the key's password, and a PKCS#12 store with its password.
 	keyPassword, store, storePassword string
 
 	// RequestTimeout is how long a broker may take for an answer.
 	RequestTimeout time.Duration
-	// Token has the tokens for OAUTHBEARER, if the program has some of its own.
+	// Token supplies the tokens for OAUTHBEARER, if the program provides its own.
 	Token func(context.Context) (Token, error)
-	// ReadFile reads the files that properties name; nil: none may be named.
+	// ReadFile reads the files that properties name. If it is nil, properties must not name files.
 	ReadFile func(name string) ([]byte, error)
 }
 
@@ -66,7 +66,7 @@ func (c *Connection) Setters() map[string]Setter {
 // JavaSetters returns the properties that only Java clients have, or that mean something else there: a store is in PEM, where librdkafka has
 // PKCS#12.
 func (c *Connection) JavaSetters() map[string]Setter {
-	pem := Only("PEM", "only PEM is read; export the store with keytool and openssl")
+	pem := Only("PEM", "only PEM is supported; export the store with keytool and openssl")
 	setters := map[string]Setter{
 		"request.timeout.ms":  Milliseconds(&c.RequestTimeout),
 		"ssl.truststore.type": pem,
@@ -83,7 +83,7 @@ func (c *Connection) JavaSetters() map[string]Setter {
 	return setters
 }
 
-// Servers returns the brokers that are asked first.
+// Servers returns the bootstrap brokers.
 func (c *Connection) Servers() string { return strings.Join(c.servers, ",") }
 
 func (c *Connection) setServers(value string) error {
@@ -105,7 +105,7 @@ func (c *Connection) setServers(value string) error {
 		c.servers = append(c.servers, server)
 	}
 	if len(c.servers) == 0 {
-		return errors.New("it names no broker; write host:port, separated by commas")
+		return errors.New("the list names no broker; write host:port, separated by commas")
 	}
 	return nil
 }

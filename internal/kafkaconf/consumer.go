@@ -17,17 +17,17 @@ type Fetch struct {
 	MaxWait time.Duration
 	// MinBytes is fetch.min.bytes.
 	MinBytes int32
-	// HeldBytes is queued.max.messages.kbytes, in bytes: what may wait to be read.
+	// HeldBytes is queued.max.messages.kbytes, in bytes. It limits the fetched data that waits to be read.
 	HeldBytes int
 	// Rack is client.rack.
 	Rack string
 }
 
-// Sizes of answers, in bytes.
+// Sizes of Fetch responses, in bytes.
 const (
-	usualAnswer = 100 << 20 // the bound of kgo if nothing else is said
-	mostAnswer  = 1 << 30   // kgo takes no larger bound
-	answerRoom  = 1 << 20   // what an answer has beside records, roughly
+	usualAnswer = 100 << 20 // kgo's default limit
+	mostAnswer  = 1 << 30   // the largest limit that kgo accepts
+	answerRoom  = 1 << 20   // the approximate overhead of a response
 )
 
 type consumer struct {
@@ -47,8 +47,8 @@ func newConsumer() *consumer {
 //
 // # Errors
 //
-// [ErrNotUnderstood]: a property or its value is not understood here; the error names it.
-// Others: a file that is named is not there, or may not be read.
+// It returns [ErrNotUnderstood], with the name, if a property or its value is not supported here. Other errors mean that a named
+// file does not exist or may not be read.
 func Consumer(properties map[string]string, change ...func(*Connection)) ([]kgo.Opt, Fetch, error) {
 	c := newConsumer()
 	for _, f := range change {
@@ -76,7 +76,7 @@ func (c *consumer) options(properties map[string]string) ([]kgo.Opt, error) {
 func (c *consumer) table() Table {
 	const most = 1<<31 - 1
 	wait := func(value string) error {
-		if value == "0" { // which stands for the default in Fetch
+		if value == "0" { // 0 would mean the default in Fetch
 			value = "1"
 		}
 		return Milliseconds(&c.fetch.MaxWait)(value)
@@ -90,7 +90,7 @@ func (c *consumer) table() Table {
 		"fetch.min.bytes":           Number(&c.fetch.MinBytes, "bytes", 0, most),
 		"fetch.wait.max.ms":         wait,
 		"receive.message.max.bytes": Number(&c.answer, "bytes", 1, most),
-		// librdkafka bounds by it what it has fetched and nobody has read yet.
+		// In librdkafka, this limits the data that is fetched but not yet read.
 		"queued.max.messages.kbytes": Number(&c.queued, "kilobytes", 1, most>>10),
 		"client.rack":                Text(&c.fetch.Rack),
 		"request.timeout.ms":         Milliseconds(&c.RequestTimeout), // Java's name of socket.timeout.ms
@@ -100,14 +100,14 @@ func (c *consumer) table() Table {
 	return t
 }
 
-// consumerWithoutEffect are names that are accepted, whatever their values are.
+// consumerWithoutEffect lists the properties that are accepted and ignored, whatever their values.
 var consumerWithoutEffect = append([]string{
-	// The source looks at them itself.
+	// The source reads these itself.
 	"group.id", "auto.offset.reset", "partition.discovery.interval.ms", "commit.offsets.on.checkpoint", "default.api.timeout.ms",
 	"enable.auto.commit", "auto.commit.enable", "auto.commit.interval.ms", "enable.auto.offset.store", "enable.partition.eof",
-	// Nobody is a member of the group.
+	// The consumer never joins the group.
 	"session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms", "coordinator.query.interval.ms",
-	// Checksums are always looked at.
+	// Checksums are always verified.
 	"check.crcs",
 	// Queues and threads of librdkafka.
 	"queued.min.messages", "fetch.queue.backoff.ms", "fetch.error.backoff.ms",

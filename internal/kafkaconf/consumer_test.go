@@ -107,7 +107,7 @@ func TestConsumer_Understood(t *testing.T) {
 		{"isolation.level=hunter2", "isolation.level: it must be one of read_committed, read_uncommitted"},
 		{"fetch.wait.max.ms=x", "fetch.wait.max.ms: it must be a number of milliseconds, at least 1"},
 		{"fetch.max.bytes=0x10", "fetch.max.bytes: it must be a number of bytes, from 1"},
-		{"bootstrap.servers=", "bootstrap.servers: it names no broker"},
+		{"bootstrap.servers=", "bootstrap.servers: the list names no broker"},
 		{"security.protocol=ssl;ssl.endpoint.identification.algorithm=", "it must be https or none"},
 		{"security.protocol=ssl;ssl.ca.pem=hunter2", "ssl.ca.pem has no certificate in PEM"},
 

@@ -1,10 +1,9 @@
-// Package kafkaconf is what the properties of a Kafka client mean for franz-go.
+// Package kafkaconf translates the properties of a Kafka client into options for franz-go.
 //
-// A [Table] gives each property to its setter, and says what is wrong with names and values. A
-// [Connection] has what every client needs: servers, time-outs, TLS and SASL. A kind of client
-// adds its own properties to the table of its connection.
+// A [Table] passes each property to its setter, and reports invalid names and values. A [Connection] holds the settings that every
+// client needs: servers, timeouts, TLS and SASL. Each kind of client adds its own properties to the table of its connection.
 //
-// Those of a source and of a sink of the Go client are here ([Consumer], [Producer]), with librdkafka's names and
-// defaults, since librdkafka takes over where franz-go does not understand them. Those of the producer on the hosts are in
-// stateserver/publish: what they allow follows from how output is published.
+// This package has the properties of the Go client's source and sink ([Consumer], [Producer]). They have librdkafka's names and
+// defaults, because librdkafka takes over if franz-go does not support them. The properties of the producer on the nodes are in
+// stateserver/connector/kafka, because the way that output is published determines what they allow.
 package kafkaconf

@@ -2,7 +2,7 @@ package kafkaconf
 
 import "strings"
 
-// javaLogins are the login modules of sasl.jaas.config, and what to write here in their place.
+// javaLogins lists the login modules of sasl.jaas.config, each with the properties to use instead.
 var javaLogins = []struct{ module, instead string }{
 	{"PlainLoginModule", "sasl.mechanism = PLAIN, sasl.username and sasl.password"},
 	{"ScramLoginModule", "sasl.mechanism = SCRAM-SHA-512 or SCRAM-SHA-256, sasl.username and sasl.password"},
@@ -11,8 +11,8 @@ var javaLogins = []struct{ module, instead string }{
 	{"Krb5LoginModule", "sasl.mechanism = GSSAPI, sasl.kerberos.principal, sasl.kerberos.keytab and sasl.kerberos.service.name"},
 }
 
-// javaOnly says what to do with a property that only Java's clients have; "": it is another one. Nothing of the value
-// is in it.
+// javaOnly returns advice for a property that only Java's clients have, and "" for any other property. The advice never contains
+// the value.
 func javaOnly(name, value string) string {
 	switch name {
 	case "sasl.jaas.config":

@@ -18,14 +18,14 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/kerberos"
 )
 
-// kerberosLogin is what the properties say of GSSAPI. The rest is in krb5.conf, as for all programs of the machine.
+// kerberosLogin holds the properties for GSSAPI. The other settings are in krb5.conf, as for all programs on the machine.
 type kerberosLogin struct {
 	service, principal string
-	// keytab names a file, or is one where files are not read.
+	// keytab names a file or, if files cannot be read, holds the keytab itself.
 	keytab string
 }
 
-// sasl makes the mechanism. Without a keytab there is the cache that kinit has written.
+// sasl returns the mechanism. Without a keytab, it uses the ticket cache that kinit has written.
 func (l *kerberosLogin) sasl(readFile func(string) ([]byte, error)) (sasl.Mechanism, error) {
 	conf, err := krb5Conf()
 	if err != nil {
@@ -73,12 +73,12 @@ func fromCache(conf *config.Config) (*client.Client, error) {
 	}
 	cache, err := credentials.LoadCCache(name)
 	if err != nil {
-		return nil, fmt.Errorf("there is no sasl.kerberos.keytab, and no ticket of kinit (KRB5CCNAME): %w", err)
+		return nil, fmt.Errorf("sasl.kerberos.keytab is not set, and no ticket from kinit was found (KRB5CCNAME): %w", err)
 	}
 	return client.NewFromCCache(cache, conf, client.DisablePAFXFAST(true))
 }
 
-// readKeytab reads the file that is named, or takes the value as one: as it is, or in base64.
+// readKeytab reads the named file, or treats the value as the keytab itself, either raw or in base64.
 func readKeytab(value string, readFile func(string) ([]byte, error)) (*keytab.Keytab, error) {
 	raw := []byte(value)
 	if readFile != nil {
@@ -91,13 +91,13 @@ func readKeytab(value string, readFile func(string) ([]byte, error)) (*keytab.Ke
 	}
 	tab := keytab.New()
 	if err := tab.Unmarshal(whole(raw)); err != nil {
-		return nil, errors.New("sasl.kerberos.keytab is no keytab")
+		return nil, errors.New("sasl.kerberos.keytab is not a valid keytab")
 	}
 	return tab, nil
 }
 
-// whole gives a keytab the end that a reference to a text file has cut off: its last number may look like the end
-// of a line.
+// whole restores the end of a keytab that was trimmed when it was read as a text secret. Its last number may look like a line
+// ending.
 func whole(tab []byte) []byte {
 	end := 2
 	for end+4 <= len(tab) {

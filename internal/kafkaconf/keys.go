@@ -13,7 +13,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// keySetters returns the properties of librdkafka for keys that are not in clear.
+// keySetters returns librdkafka's properties for encrypted keys.
 func (c *Connection) keySetters() map[string]Setter {
 	return map[string]Setter{
 		"ssl.key.password":      Text(&c.keyPassword),
@@ -70,7 +70,7 @@ func decrypted(key []byte, password string) ([]byte, error) {
 	}
 }
 
-// readFiles reads a file, or all of a directory: librdkafka takes both for certificates.
+// readFiles reads a file, or all files in a directory, because librdkafka accepts both for certificates.
 func readFiles(name string) ([]byte, error) {
 	if info, err := os.Stat(name); err != nil || !info.IsDir() {
 		return os.ReadFile(name)

@@ -14,7 +14,7 @@ import (
 // ErrNotUnderstood means that this package does not understand a property, although librdkafka may.
 var ErrNotUnderstood = errors.New("the properties are not understood")
 
-// notUnderstood tells apart what librdkafka could not do either: read a file that is not there.
+// notUnderstood marks an error as ErrNotUnderstood, unless librdkafka would fail too, as with a missing file.
 func notUnderstood(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return err
@@ -26,8 +26,8 @@ func notUnderstood(err error) error {
 // machine.
 const Confined = "security.confined"
 
-// likeLibrdkafka makes options of the properties of one of its clients. Those of without have no
-// effect. Files are read by this process, unless the properties have [Confined].
+// likeLibrdkafka converts the properties of a librdkafka client into options. It ignores the properties listed in without. Files
+// are read by this process, unless the properties include [Confined].
 func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, without []string) ([]kgo.Opt, error) {
 	c.port = "9092"
 	_, confined := properties[Confined]
@@ -50,15 +50,15 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	return c.Options()
 }
 
-// withEffect leaves out what has none: the names without, and those of TLS and
-// SASL that security.protocol does not ask for, which librdkafka passes over, too.
+// withEffect drops the properties that have no effect: those listed in without, and the TLS and SASL properties that
+// security.protocol does not use. librdkafka ignores those too.
 func withEffect(t Table, properties map[string]string, without []string) map[string]string {
 	protocol := strings.ToUpper(properties["security.protocol"])
 	given := maps.Clone(properties)
 	maps.DeleteFunc(given, func(name, value string) bool {
 		_, known := t.Setters[name]
 		return known && needs(name, protocol) != "" || slices.Contains(without, name) || !known && ofLibrdkafka(name) ||
-			strings.HasSuffix(name, ".ca.location") && value == "probe" // the authorities of the system, as if nothing was said
+			strings.HasSuffix(name, ".ca.location") && value == "probe" // the system's CA certificates, which are the default
 	})
 	if given["sasl.mechanism"]+given["sasl.mechanisms"] == "" && given["sasl.kerberos.principal"]+given["sasl.kerberos.keytab"] != "" {
 		given["sasl.mechanism"] = mechanismKerberos // the default
@@ -72,7 +72,7 @@ func IgnoredByConsumer(properties map[string]string) []string {
 	return ignored(newConsumer().table(), properties, consumerWithoutEffect)
 }
 
-// IgnoredByProducer is [IgnoredByConsumer] of a producer.
+// IgnoredByProducer is like [IgnoredByConsumer], for a producer.
 func IgnoredByProducer(properties map[string]string) []string {
 	return ignored(newProducer().table(), properties, producerWithoutEffect)
 }
@@ -86,7 +86,8 @@ func ignored(t Table, properties map[string]string, without []string) (names []s
 	return names
 }
 
-// ofLibrdkafka reports whether librdkafka has a property, for whichever client: each ignores those of the other.
+// ofLibrdkafka reports whether librdkafka has a property for any kind of client. Its consumers and producers ignore each other's
+// properties.
 func ofLibrdkafka(name string) bool {
 	_, consumers := newConsumer().table().Setters[name]
 	_, producers := newProducer().table().Setters[name]
@@ -94,7 +95,7 @@ func ofLibrdkafka(name string) bool {
 		slices.Contains(consumerWithoutEffect, name) || slices.Contains(producerWithoutEffect, name)
 }
 
-// onlyLibrdkafka are properties of librdkafka for which there is nothing here.
+// onlyLibrdkafka lists the librdkafka properties that have no equivalent here.
 var onlyLibrdkafka = []string{
 	"builtin.features", "plugin.library.paths", "interceptors", "enabled_events", "log.queue", "enable.random.seed", "internal.termination.signal",
 	"topic.blacklist",
@@ -105,10 +106,10 @@ var onlyLibrdkafka = []string{
 	"enable.gapless.guarantee", "queuing.strategy", "produce.offset.report",
 }
 
-// withoutEffect are the names of any client that are accepted, whatever their values are.
+// withoutEffect lists the properties that every client accepts and ignores, whatever their values.
 var withoutEffect = []string{
 	Confined,
-	// Connections of librdkafka, and what it knows of the cluster.
+	// librdkafka's connections and metadata cache.
 	"message.copy.max.bytes",
 	"socket.blocking.max.ms", "socket.send.buffer.bytes", "socket.receive.buffer.bytes", "socket.keepalive.enable", "socket.nagle.disable",
 	"socket.max.fails", "socket.connection.setup.timeout.ms", "connections.max.idle.ms", "broker.address.ttl", "api.version.request.timeout.ms",
@@ -117,14 +118,14 @@ var withoutEffect = []string{
 	"topic.metadata.refresh.interval.ms", "topic.metadata.refresh.fast.interval.ms", "topic.metadata.refresh.fast.cnt",
 	"topic.metadata.refresh.sparse", "topic.metadata.propagation.max.ms",
 	"client.dns.lookup", "api.version.request", "api.version.fallback.ms", "broker.version.fallback", "enable.metrics.push",
-	// What it says of itself.
+	// librdkafka's own logging.
 	"debug", "log_level", "log.thread.name", "log.connection.close", "statistics.interval.ms",
 }
 
-// always are properties of any client of librdkafka that have one value here.
+// always returns the librdkafka properties of all clients that allow only one value here.
 func (c *Connection) always() map[string]Setter {
 	return map[string]Setter{
-		// librdkafka bounds by it how long a broker may take for an answer.
+		// In librdkafka, this limits how long a broker may take to answer.
 		"socket.timeout.ms": Milliseconds(&c.RequestTimeout),
 
 		"broker.address.family":               OneOf(&c.family, "any", "v4", "v6"),

@@ -17,11 +17,11 @@ import (
 // Token is a bearer token for one connection.
 type Token struct {
 	Value string
-	// Extensions are for the broker, beside the token.
+	// Extensions are sent to the broker with the token.
 	Extensions map[string]string
 }
 
-// oauthLogin is what the properties say of OAUTHBEARER.
+// oauthLogin holds the properties for OAUTHBEARER.
 type oauthLogin struct {
 	token, method     string
 	endpoint          *url.URL
@@ -29,7 +29,7 @@ type oauthLogin struct {
 	extensions        map[string]string
 }
 
-// setEndpoint takes the address where tokens are, as KIP-768 has it: also a file.
+// setEndpoint sets the address of the token endpoint. As in KIP-768, it may also be a file.
 func (l *oauthLogin) setEndpoint(value string) error {
 	u, err := url.Parse(value)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http" || u.Host == "") && (u.Scheme != "file" || u.Path == "") {
@@ -64,7 +64,8 @@ func Tokens(properties map[string]string, change ...func(*Connection)) (func(con
 	return c.tokens()
 }
 
-// tokens returns what has a token for each connection: the program, the properties, or the endpoint.
+// tokens returns the function that supplies a token for each connection. The token comes from the program, the properties, or the
+// endpoint.
 func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 	l := &c.login.oauth
 	switch {
@@ -74,9 +75,9 @@ func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 		return func(context.Context) (Token, error) { return Token{l.token, l.extensions}, nil }, nil
 	case l.endpoint.Scheme == "file":
 		if c.ReadFile == nil {
-			return nil, errors.New("sasl.oauthbearer.token.endpoint.url names a file, and files are not read here; write sasl.oauthbearer.token = ${file:PATH}")
+			return nil, errors.New("sasl.oauthbearer.token.endpoint.url names a file, but files cannot be read for this client; write sasl.oauthbearer.token = ${file:PATH}")
 		}
-		return func(context.Context) (Token, error) { // read each time: who gives out tokens replaces it
+		return func(context.Context) (Token, error) { // read each time, because the issuer replaces the file
 			raw, err := c.ReadFile(l.endpoint.Path)
 			if err != nil {
 				return Token{}, fmt.Errorf("sasl.oauthbearer.token.endpoint.url: %w", err)
@@ -92,7 +93,7 @@ func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true}
 	e := &tokenEndpoint{oauthLogin: *l, http: http.Client{
 		Transport: transport, Timeout: tokenTimeout,
-		// The secret is for this address alone.
+		// Never follow redirects, because the secret is meant only for this address.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	return e.get, nil
@@ -100,23 +101,23 @@ func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 
 const (
 	tokenTimeout = 10 * time.Second
-	// mostToken bounds the answer of an endpoint.
+	// mostToken limits the size of an endpoint's response.
 	mostToken = 1 << 20
-	// usualLife is how long a token is used whose endpoint does not say how long it is valid.
+	// usualLife is how long a token is used if its endpoint does not state when it expires.
 	usualLife = time.Minute
 )
 
-// tokenEndpoint gives out tokens for a client's id and secret: RFC 6749, section 4.4.
+// tokenEndpoint fetches tokens with a client's id and secret, as in RFC 6749, section 4.4.
 type tokenEndpoint struct {
 	oauthLogin
 	http http.Client
 
 	mu    sync.Mutex
 	value string
-	until time.Time // a new token is asked for from then on
+	until time.Time // when a new token has to be fetched
 }
 
-// get returns the token that there is until four fifths of its life are over.
+// get returns the cached token until four fifths of its lifetime have passed, and then fetches a new one.
 func (e *tokenEndpoint) get(ctx context.Context) (Token, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -153,21 +154,21 @@ func (e *tokenEndpoint) ask(ctx context.Context) (token string, life time.Durati
 	defer resp.Body.Close()
 	var answer struct {
 		Token     string      `json:"access_token"`
-		ExpiresIn json.Number `json:"expires_in"` // in quotation marks from some
+		ExpiresIn json.Number `json:"expires_in"` // some endpoints quote the number
 		Error     string      `json:"error"`
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, mostToken))
 	if err != nil {
 		return "", 0, err
 	}
-	_ = json.Unmarshal(body, &answer) // an error may have any body, and of a token nothing else is needed
+	_ = json.Unmarshal(body, &answer) // an error may have any body, and a missing token is reported below
 	switch {
 	case resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden:
-		return "", 0, &refusedError{fmt.Sprintf("it answers %s %.100q; look at sasl.oauthbearer.client.id, sasl.oauthbearer.client.secret and sasl.oauthbearer.scope", resp.Status, answer.Error)}
+		return "", 0, &refusedError{fmt.Sprintf("the endpoint answered %s %.100q; check sasl.oauthbearer.client.id, sasl.oauthbearer.client.secret and sasl.oauthbearer.scope", resp.Status, answer.Error)}
 	case resp.StatusCode != http.StatusOK:
-		return "", 0, fmt.Errorf("it answers %s", resp.Status)
+		return "", 0, fmt.Errorf("the endpoint answered %s", resp.Status)
 	case answer.Token == "":
-		return "", 0, errors.New("its answer has no access_token")
+		return "", 0, errors.New("the endpoint's response has no access_token")
 	}
 	seconds, _ := answer.ExpiresIn.Float64()
 	life = time.Duration(seconds * float64(time.Second))

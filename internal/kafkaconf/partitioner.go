@@ -13,13 +13,13 @@ const DefaultPartitioner = "murmur2_random"
 // LibrdkafkaPartitioner is librdkafka's default.
 const LibrdkafkaPartitioner = "consistent_random"
 
-// partitioners are those of librdkafka.
+// partitioners lists the partitioners of librdkafka.
 var partitioners = []string{"consistent_random", "consistent", "murmur2_random", "murmur2", "fnv1a_random", "fnv1a", "random"}
 
 // Placing chooses the partition for records that name none.
 type Placing struct {
 	hash     func(key []byte, partitions int) int
-	anywhere func(key []byte) bool // a record with the key may go anywhere
+	anywhere func(key []byte) bool // reports whether a record with this key may go to any partition
 }
 
 // PlacingOf returns the Placing of the librdkafka partitioner with that name. The name must be one of librdkafka's.
@@ -70,8 +70,8 @@ func byFNV1a(key []byte, n int) int {
 	return int(uint64(h) % uint64(n))
 }
 
-// partitioner chooses partitions for franz-go. A record whose Partition is not negative
-// has chosen. What goes anywhere stays in one partition for as long as its batch is open.
+// partitioner chooses partitions for franz-go. A record whose Partition is not negative keeps that partition. Records that may go
+// anywhere stay in one partition for as long as its batch is open.
 type partitioner struct{ Placing }
 
 // ForTopic implements kgo.Partitioner.
@@ -82,13 +82,13 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 type placingOfTopic struct {
 	Placing
 	sticky kgo.TopicPartitioner
-	// chosen is the partition of the current record, where it has chosen. kgo asks for the partition of a
-	// record twice if that begins a batch, and has put its first answer into the record by then.
+	// chosen is the partition that the current record names, if any. kgo asks twice for the partition of a record that starts a
+	// batch, and has written the first answer into the record by then.
 	chosen int32
-	free   bool // the record in hand may go anywhere
+	free   bool // the current record may go to any partition
 }
 
-// RequiresConsistency implements kgo.TopicPartitioner. It comes before Partition, under the same lock.
+// RequiresConsistency implements kgo.TopicPartitioner. kgo calls it before Partition, under the same lock.
 func (p *placingOfTopic) RequiresConsistency(r *kgo.Record) bool {
 	p.chosen, p.free = r.Partition, r.Partition < 0 && p.anywhere(r.Key)
 	return !p.free

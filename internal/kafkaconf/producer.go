@@ -15,20 +15,20 @@ import (
 type Produce struct {
 	// Queue is queue.buffering.max.messages, and queue.buffering.max.kbytes in bytes.
 	Queue Queue
-	// Timeout is message.timeout.ms. kgo's own is counted from the timestamp of a record,
-	// which may be that of an event of last year.
+	// Timeout is message.timeout.ms. kgo's own timeout is unsuitable, because it counts from a record's timestamp, which may be an
+	// event time from last year.
 	Timeout time.Duration
-	// Batch is message.max.bytes, and Compressed whether there is a compression.type.
+	// Batch is message.max.bytes. Compressed is set if compression.type selects a codec.
 	Batch      int32
 	Compressed bool
 }
 
-// Queue is a number of records and of their bytes. A bound that is 0 was not given.
+// Queue limits a number of records and their bytes. A limit of 0 means that it was not given.
 type Queue struct{ Records, Bytes int }
 
 const (
-	// metadataPause is the least time between two questions where partitions and leaders are. Nothing
-	// is written to a partition meanwhile whose leader has died.
+	// metadataPause is the minimum time between two metadata requests. Until the next one, nothing is written to a partition whose
+	// leader has died.
 	metadataPause = 250 * time.Millisecond
 	// unknownTopicTries is how often a topic may be unknown before its records fail: half a
 	// minute, which is librdkafka's topic.metadata.propagation.max.ms.
@@ -50,7 +50,7 @@ type producer struct {
 	partitioner string
 }
 
-// The defaults are librdkafka's, but for idempotence, which needs acks=all.
+// The defaults are librdkafka's, except for idempotence, which needs acks=all.
 func newProducer() *producer {
 	return &producer{
 		Connection: NewConnection(), acks: "all", codec: kgo.NoCompression(), level: usualLevel, linger: 5 * time.Millisecond,
@@ -59,12 +59,12 @@ func newProducer() *producer {
 }
 
 const (
-	// usualBatch is librdkafka's message.max.bytes. kgo has one bound for a record and for a batch, so batches are as
-	// large as records may be.
+	// usualBatch is librdkafka's default for message.max.bytes. kgo has a single limit for records and batches, so batches may be
+	// as large as records.
 	usualBatch = 1_000_000
-	// mostWritten is what kgo writes at a time, if nothing else is said.
+	// mostWritten is kgo's default limit on a single write.
 	mostWritten = usualAnswer - answerRoom
-	// usualLevel stands for that of each compression.
+	// usualLevel selects the default level of each compression codec.
 	usualLevel = -1
 )
 
@@ -115,11 +115,11 @@ func (p *producer) options(properties map[string]string) ([]kgo.Opt, error) {
 		kgo.ProduceRequestTimeout(p.answer),
 		kgo.ProducerBatchMaxBytes(p.batch),
 		kgo.RecordPartitioner(partitioner{PlacingOf(p.partitioner)}),
-		// As librdkafka does; the brokers decide.
+		// As in librdkafka, the brokers decide whether to create topics.
 		kgo.AllowAutoTopicCreation(),
 		kgo.MetadataMinAge(metadataPause),
 		kgo.UnknownTopicRetries(unknownTopicTries),
-		// Who produces looks at the queue itself, and is never to be blocked.
+		// The caller limits the queue itself, and must never be blocked.
 		kgo.MaxBufferedRecords(most),
 	), nil
 }
@@ -168,7 +168,7 @@ func (p *producer) table() Table {
 		"message.max.bytes":          Number(&p.batch, "bytes", 1000, 1_000_000_000),
 		"batch.size":                 Number(&ignored, "bytes", 1, most),
 		"partitioner":                Partitioner(&p.partitioner),
-		"delivery.report.only.error": Only("false", "the sink counts what is written"),
+		"delivery.report.only.error": Only("false", "the sink needs the delivery reports"),
 
 		"max.in.flight.requests.per.connection": inFlight,
 		// message.timeout.ms bounds them.
@@ -184,7 +184,7 @@ func (p *producer) table() Table {
 // TuningOnly reports whether a producer property only tunes librdkafka, so that it changes no result and franz-go can ignore it.
 func TuningOnly(name string) bool { return slices.Contains(producerWithoutEffect, name) }
 
-// producerWithoutEffect are names that are accepted, whatever their values are.
+// producerWithoutEffect lists the properties that are accepted and ignored, whatever their values.
 var producerWithoutEffect = append([]string{
 	// Buffers and metrics of Java's producer.
 	"buffer.memory", "max.block.ms", "send.buffer.bytes", "receive.buffer.bytes", "metadata.max.idle.ms", "socket.connection.setup.timeout.max.ms",
@@ -192,7 +192,7 @@ var producerWithoutEffect = append([]string{
 	"metric.reporters", "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms", "auto.include.jmx.reporter",
 	// Queues of librdkafka.
 	"batch.num.messages", "queue.buffering.backpressure.threshold", "sticky.partitioning.linger.ms",
-	// There are no transactions, and nobody reads.
+	// This client has no transactions, and reads no records.
 	"transaction.timeout.ms", "receive.message.max.bytes",
 }, withoutEffect...)
 
@@ -205,7 +205,7 @@ var JavaOnly = map[string]string{
 	"value.serializer":        "the program serializes its records itself; leave it out",
 	"partitioner.class":       "it belongs to the Java client; write partitioner, whose default murmur2_random matches that client",
 	"interceptor.classes":     "it applies only to the Java client; leave it out",
-	"ssl.truststore.password": "only PEM is read, which has no password; write ssl.ca.pem",
+	"ssl.truststore.password": "only PEM is supported, which has no password; write ssl.ca.pem",
 }
 
 // Codec returns a setter that accepts the name of a compression codec.

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// refuseRevoked looks up the certificate of each broker in ssl.crl.location. As with librdkafka, a broker whose authority has no
-// list there, or one that is out of date, is refused.
+// refuseRevoked makes connections check each broker's certificate against ssl.crl.location. As in librdkafka, a broker is rejected
+// if its CA has no list there, or only an outdated one.
 func (c *Connection) refuseRevoked(config *tls.Config) error {
 	raw, err := c.ReadFile(c.revoked)
 	if err != nil {
@@ -38,7 +38,7 @@ func (c *Connection) refuseRevoked(config *tls.Config) error {
 	return nil
 }
 
-// lookUp is nil if the list of the authority does not have the certificate.
+// lookUp returns nil if the revocation list of the certificate's CA does not contain the certificate.
 func lookUp(cert *x509.Certificate, lists []*x509.RevocationList) error {
 	err := fmt.Errorf("ssl.crl.location has no revocation list from %s, which issued the broker's certificate", cert.Issuer)
 	for _, list := range lists {
@@ -51,7 +51,7 @@ func lookUp(cert *x509.Certificate, lists []*x509.RevocationList) error {
 				return fmt.Errorf("the broker's certificate was revoked by %s", cert.Issuer)
 			}
 		}
-		if err != nil && time.Now().After(list.NextUpdate) { // a newer one may be beside it
+		if err != nil && time.Now().After(list.NextUpdate) { // the file may also contain a newer list
 			err = fmt.Errorf("the revocation list from %s in ssl.crl.location expired on %s", cert.Issuer, list.NextUpdate.UTC().Format(time.RFC3339))
 			continue
 		}

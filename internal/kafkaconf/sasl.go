@@ -25,7 +25,7 @@ const (
 
 var mechanisms = []string{mechanismPlain, mechanismScram256, mechanismScram512, mechanismOAuth, mechanismAWS, mechanismKerberos}
 
-// login is what the properties say of SASL.
+// login holds the properties for SASL.
 type login struct {
 	mechanism      string
 	user, password string
@@ -34,7 +34,7 @@ type login struct {
 	aws            awsLogin
 }
 
-// setters returns the properties of SASL. Those of librdkafka have its names; it has none for AWS.
+// setters returns the SASL properties. They have librdkafka's names, except for AWS, which librdkafka does not support.
 func (l *login) setters() map[string]Setter {
 	return map[string]Setter{
 		"sasl.mechanism":  OneOf(&l.mechanism, mechanisms...),
@@ -65,13 +65,13 @@ func (l *login) setters() map[string]Setter {
 
 // Surroundings are the files and credentials of the machine that a client may use in addition to its properties.
 type Surroundings struct {
-	// Tokens are for OAUTHBEARER.
+	// Tokens is set if the program supplies tokens for OAUTHBEARER.
 	Tokens bool
-	// Machine: the tickets and roles of the machine or of its user are for it, too.
+	// Machine is set if the client may also use the tickets and roles of the machine or its user.
 	Machine bool
 }
 
-// missing names what a mechanism needs and is not given; "": nothing.
+// missing returns the name of a property that the mechanism needs but that is not given, or "".
 func missing(mechanism string, given map[string]string, around Surroundings) string {
 	first := func(names ...string) string {
 		for _, name := range names {
@@ -110,7 +110,7 @@ func missing(mechanism string, given map[string]string, around Surroundings) str
 	return ""
 }
 
-// sasl makes the mechanism.
+// sasl returns the configured SASL mechanism.
 func (c *Connection) sasl() (sasl.Mechanism, error) {
 	l := &c.login
 	switch l.mechanism {

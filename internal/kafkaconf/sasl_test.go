@@ -103,9 +103,9 @@ func TestSASL_TokenRefused(t *testing.T) {
 		change, want string
 		refused      bool
 	}{
-		{"sasl.oauthbearer.client.secret=hunter3", `401 Unauthorized "invalid_client"; look at sasl.oauthbearer.client.id`, true},
+		{"sasl.oauthbearer.client.secret=hunter3", `401 Unauthorized "invalid_client"; check sasl.oauthbearer.client.id`, true},
 		{"sasl.oauthbearer.scope=x", `400 Bad Request "invalid_request"`, true},
-		{"sasl.oauthbearer.token.endpoint.url=" + url + "/moved", "it answers 307", false},
+		{"sasl.oauthbearer.token.endpoint.url=" + url + "/moved", "the endpoint answered 307", false},
 		{"sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:1", "refused", false},
 	} {
 		p := parse("sasl.mechanism=OAUTHBEARER;sasl.oauthbearer.client.id=me;sasl.oauthbearer.client.secret=hunter2;sasl.oauthbearer.scope=kafka;sasl.oauthbearer.token.endpoint.url=" + url)

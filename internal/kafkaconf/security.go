@@ -19,8 +19,8 @@ func (c *Connection) setHostCheck(value string) error {
 	return nil
 }
 
-// addMaterial adds properties with certificates and keys. Those whose names end with .location
-// name a file, the others have its text.
+// addMaterial adds properties with certificates and keys. Those whose names end with .location name a file, and the others contain
+// the PEM text.
 func (c *Connection) addMaterial(setters map[string]Setter, names ...string) {
 	for _, name := range names {
 		setters[name] = func(value string) error {
@@ -118,7 +118,7 @@ func (c *Connection) tls() (*tls.Config, error) {
 	return config, nil
 }
 
-// authorities are those of the properties that are given; nil: those of the system.
+// authorities returns the CA certificates from the given properties, or nil to use the system's.
 func (c *Connection) authorities(names ...string) (pool *x509.CertPool, err error) {
 	for _, name := range names {
 		pem, _, err := c.first(name)
@@ -138,7 +138,7 @@ func (c *Connection) authorities(names ...string) (pool *x509.CertPool, err erro
 	return pool, nil
 }
 
-// anyName looks at the chain of a broker's certificate, and not at the name in it.
+// anyName makes the configuration verify the chain of a broker's certificate, but not its host name.
 func anyName(c *tls.Config) {
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(state tls.ConnectionState) error {
@@ -151,8 +151,8 @@ func anyName(c *tls.Config) {
 	}
 }
 
-// first returns the first of the properties that is given: its text, or that of the file that it
-// names. Nothing of it is in an error.
+// first returns the content of the first of the properties that is set: its value, or the file that it names. Errors never contain
+// that content.
 func (c *Connection) first(names ...string) (pem []byte, name string, err error) {
 	for _, name := range names {
 		value, ok := c.material[name]
@@ -162,7 +162,7 @@ func (c *Connection) first(names ...string) (pem []byte, name string, err error)
 		case !strings.HasSuffix(name, ".location"):
 			return []byte(value), name, nil
 		case c.ReadFile == nil:
-			return nil, name, fmt.Errorf("%s names a file, and files are not read here; write the PEM itself, as in ssl.truststore.certificates = ${file:PATH}", name)
+			return nil, name, fmt.Errorf("%s names a file, but files cannot be read for this client; write the PEM itself, as in ssl.truststore.certificates = ${file:PATH}", name)
 		}
 		raw, err := c.ReadFile(value)
 		if err != nil {

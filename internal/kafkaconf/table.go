@@ -13,17 +13,16 @@ import (
 // Setter applies the value of a property. Its error must not contain the value.
 type Setter func(value string) error
 
-// Table is the properties that a client understands.
+// Table lists the properties that a client understands.
 type Table struct {
-	// Client and Reader are for errors: what the properties are of, "producer" say, and who
-	// understands them, "the host" say.
+	// Client and Reader are used in errors. Client names the kind of client, such as "producer", and Reader names who interprets
+	// the properties, such as "the host".
 	Client, Reader string
-	// Brokers says, for errors too, what bootstrap.servers are for.
+	// Brokers describes the purpose of bootstrap.servers, for errors.
 	Brokers string
 	Setters map[string]Setter
 	Surroundings
-	// Refused are names of which somebody may think that they would work, with what to write
-	// instead.
+	// Refused lists unsupported names that users may expect to work, each with the alternative.
 	Refused map[string]string
 }
 
@@ -66,7 +65,7 @@ func (t Table) setOne(name, value string, asWritten bool) error {
 	return nil
 }
 
-// problems are errors that somebody is to see together, on one line.
+// problems holds several errors that are shown together on one line.
 type problems []error
 
 func (p *problems) add(err error) {
@@ -85,7 +84,7 @@ func (p problems) err() error {
 	return p
 }
 
-// Error implements error. What is known stands once, at the end.
+// Error implements error. The list of known properties appears once, at the end.
 func (p problems) Error() string {
 	var all []string
 	known := ""
@@ -100,7 +99,7 @@ func (p problems) Error() string {
 	return strings.Join(all, "; ") + known
 }
 
-// Unwrap is for errors.Is.
+// Unwrap returns the errors, for errors.Is.
 func (p problems) Unwrap() []error { return p }
 
 // shown returns a value as an error may show it.
@@ -128,13 +127,13 @@ func (t Table) lookUp(name string) (Setter, error) {
 	return nil, &unknownError{fmt.Sprintf("%.100s is not a property of a %s that %s understands%s", name, t.Client, t.Reader, near), strings.Join(all, ", ")}
 }
 
-// unknownError is a name that nobody knows, and those that there are.
+// unknownError reports an unknown property, and lists the known ones.
 type unknownError struct{ what, known string }
 
 // Error implements error.
 func (e *unknownError) Error() string { return e.what + "; it knows " + e.known }
 
-// together looks at properties that need each other.
+// together checks the properties that depend on each other.
 func (t Table) together(given map[string]string) error {
 	protocol := strings.ToUpper(given["security.protocol"])
 	if hasReference(protocol) {
@@ -161,8 +160,7 @@ func (t Table) together(given map[string]string) error {
 	return nil
 }
 
-// needs returns the protocols with which a property would have an effect, if it has none with
-// this one.
+// needs returns the protocols with which a property would have an effect, if it has none with the given protocol.
 func needs(name, protocol string) string {
 	switch {
 	case strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(protocol, "SASL_"):

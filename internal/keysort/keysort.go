@@ -1,5 +1,5 @@
-// Package keysort orders many keys by their bytes. It sorts eight bytes of each at a time, as numbers that lie side by side, so that it
-// looks at a key a few times and not at each comparison: with keys all over the memory that is ten times as fast.
+// Package keysort sorts many keys by their bytes. It sorts on eight bytes of each key at a time, stored as adjacent numbers, so it
+// reads each key only a few times instead of at every comparison. With keys scattered over memory, that is ten times faster.
 package keysort
 
 import (
@@ -18,7 +18,7 @@ type Place struct {
 // Room is memory that successive calls of Order reuse. The zero Room is ready to use.
 type Room struct{ places []Place }
 
-// few words are compared one with another.
+// few is the number of words up to which a comparison sort is used.
 const few = 64
 
 // Order returns the places of n keys, sorted by key. Equal keys are sorted by tie, if that is not nil, and then by their index. The result is
@@ -30,7 +30,7 @@ func Order[K string | []byte](room *Room, n int, key func(i uint32) K, tie func(
 		places[i].Index = uint32(i)
 	}
 	s := sorter[K]{key, tie}
-	if !slices.IsSortedFunc(places[:n], s.compare) { // as timers are that have fired
+	if !slices.IsSortedFunc(places[:n], s.compare) { // timers that have fired are often sorted already
 		s.sort(places[:n], places[n:], 0)
 	}
 	return places[:n]
@@ -41,7 +41,7 @@ type sorter[K string | []byte] struct {
 	tie func(i, j uint32) int
 }
 
-// sort orders keys that are alike before a depth. spare is as long as places.
+// sort orders keys whose first depth bytes are equal. spare is as long as places.
 func (s sorter[K]) sort(places, spare []Place, depth int) {
 	var differ uint64 // bits that are not the same in all words
 	for longer := true; differ == 0; depth += 8 {
@@ -81,7 +81,7 @@ func (s sorter[K]) compare(a, b Place) int {
 	return cmp.Compare(a.Index, b.Index)
 }
 
-// wordAt is eight bytes of a key, with zeros after its end.
+// wordAt returns eight bytes of a key as a number, padded with zeros after the key's end.
 func wordAt[K string | []byte](key K, at int) uint64 {
 	var word [8]byte
 	switch {
@@ -93,7 +93,7 @@ func wordAt[K string | []byte](key K, at int) uint64 {
 	return binary.BigEndian.Uint64(word[:])
 }
 
-// byWords sorts many words by one byte after the other, from the last one on, of those in which they differ.
+// byWords sorts words with a radix sort, least significant byte first. It skips the bytes in which no words differ.
 func byWords(places, spare []Place, differ uint64) {
 	if len(places) <= few {
 		for i, p := range places {

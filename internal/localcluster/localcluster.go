@@ -1,5 +1,5 @@
-// Package localcluster reads and writes which cluster is the current one of this machine:
-// the one that commands and programs use where nothing names another.
+// Package localcluster reads and writes the file that names this machine's current cluster. Commands and programs use that cluster
+// unless they are given another.
 //
 // `holdfast cluster start` writes the file, and clients in every language read it, so its
 // fields are part of the interface.
@@ -14,14 +14,14 @@ import (
 	"path/filepath"
 )
 
-// Version rises when an older client would misread the file.
+// Version is the file's format version. It increases when an older client would misread the file.
 const Version = 1
 
 // Cluster is the content of the file.
 type Cluster struct {
 	Version int    `json:"version"`
 	Dir     string `json:"dir"`
-	// Addresses are those of clients, all on the loopback interface.
+	// Addresses are the nodes' client addresses, all on the loopback interface.
 	Addresses []string `json:"addresses"`
 	// TLS is nil where the cluster has no TLS.
 	*TLS
@@ -35,8 +35,8 @@ type TLS struct {
 	ServerName string `json:"tls_server_name"`
 }
 
-// Path returns where the file is: holdfast/local.json in the person's configuration directory
-// ($XDG_CONFIG_HOME, else ~/.config on Linux).
+// Path returns the path of the file: holdfast/local.json in the user's configuration directory ($XDG_CONFIG_HOME, else ~/.config on
+// Linux).
 func Path() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
@@ -48,8 +48,8 @@ func Path() (string, error) {
 // ErrInvalid says that the file is not what `holdfast cluster start` writes.
 var ErrInvalid = errors.New("not valid")
 
-// Load reads a file. The error is fs.ErrNotExist where there is none, and ErrInvalid for
-// one that could lead a client to another machine.
+// Load reads a file. It returns fs.ErrNotExist if there is none, and ErrInvalid for a file that could lead a client to another
+// machine.
 func Load(path string) (*Cluster, error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -67,10 +67,10 @@ func Load(path string) (*Cluster, error) {
 
 func (c *Cluster) check() error {
 	if c.Version != Version {
-		return fmt.Errorf("it has version %d, but this program reads %d", c.Version, Version)
+		return fmt.Errorf("the file has version %d, but this program reads %d", c.Version, Version)
 	}
 	if !filepath.IsAbs(c.Dir) || len(c.Addresses) == 0 {
-		return errors.New("it needs the absolute directory and the addresses of a cluster")
+		return errors.New("the file must have the absolute directory and the addresses of a cluster")
 	}
 	for _, a := range c.Addresses {
 		host, _, err := net.SplitHostPort(a)

@@ -16,7 +16,7 @@ import (
 type Description struct {
 	CPU   string `json:"cpu"`
 	Cores int    `json:"cores"`
-	// MemoryBytes is 0 where the system does not say.
+	// MemoryBytes is 0 if the system does not report it.
 	MemoryBytes uint64 `json:"memory_bytes"`
 	// Disk is the file system of the temporary directory, with its size.
 	Disk      string `json:"disk"`
@@ -82,7 +82,7 @@ func fileSystem(dir string) string {
 	return kind
 }
 
-// String is one line for people.
+// String describes the machine in one line.
 func (m Description) String() string {
 	cpu := m.CPU
 	if cpu == "" {

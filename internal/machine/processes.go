@@ -61,7 +61,8 @@ func PeakMemory(pid int) int64 {
 	return n << 10
 }
 
-// A file stat has user and system times at these indexes after the command's name: its own, and those of children that were waited for.
+// In a /proc stat file, the user and system times are at these indexes after the command's name: first the process's own, then
+// those of children that it has waited for.
 const ownTimes, childrenTimes = 11, 13
 
 // statTimes adds the two times at an index, which are in ticks of 10 ms.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Ticks is the processor time of a machine since it started. Stolen is the part of it that the host of a virtual machine has given to
-// other machines. Both are 0 where the system does not say.
+// Ticks is the processor time of a machine since it started. Stolen is the part of it that the host of a virtual machine has given
+// to other machines. Both are 0 if the system does not report them.
 type Ticks struct{ All, Stolen uint64 }
 
 // ReadTicks returns the present values.
@@ -17,7 +17,7 @@ func ReadTicks() Ticks {
 }
 
 func parseTicks(stat string) (t Ticks) {
-	const steal = 8 // the columns after it count time a second time
+	const steal = 8 // later columns repeat time that is already counted
 	line, _, _ := strings.Cut(stat, "\n")
 	columns := strings.Fields(line)
 	if len(columns) <= steal {

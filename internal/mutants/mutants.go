@@ -1,5 +1,5 @@
-// Package mutants lets the fuzzer of a decoder do a short search in every test run. Go's own engine needs an instrumented build and is not
-// repeatable, so without -fuzz each seed is followed by random changes of it, which are the same in every run.
+// Package mutants lets the fuzzer of a decoder do a short search in every test run. Go's own engine needs an instrumented build and
+// is not repeatable, so without -fuzz each seed is followed by random mutations of it, which are the same in every run.
 package mutants
 
 import (

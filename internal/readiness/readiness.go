@@ -1,6 +1,5 @@
-// Package readiness answers whoever deploys a program and asks whether it is ready: by a
-// file that is there while it is, or over HTTP. Those are the probes exec and httpGet of
-// Kubernetes.
+// Package readiness tells a deployment system whether a program is ready, either through a file that exists while it is, or over
+// HTTP. These match the exec and httpGet probes of Kubernetes.
 package readiness
 
 import (
@@ -15,13 +14,13 @@ import (
 	"time"
 )
 
-// The variables that turn it on in a program.
+// The environment variables that turn on readiness probes in a program.
 const (
 	FileVariable    = "HOLDFAST_READY_FILE"
 	AddressVariable = "HOLDFAST_READY_ADDRESS"
 )
 
-// every is how often the file is made to agree.
+// every is how often the file is updated.
 const every = 250 * time.Millisecond
 
 // Probe answers readiness checks until it is closed.
@@ -88,7 +87,8 @@ func (p *Probe) keepFile() {
 	}
 }
 
-// write creates the file or removes it. The file is always empty, so anything else at its path is somebody else's and is left alone.
+// write creates the file or removes it. The file is always empty, so anything else at its path belongs to somebody else and is left
+// alone.
 func (p *Probe) write(ready bool) error {
 	info, err := os.Lstat(p.file)
 	switch gone := errors.Is(err, fs.ErrNotExist); {

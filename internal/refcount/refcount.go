@@ -22,9 +22,8 @@ func New[V any](close func(V)) Map[V] {
 	return Map[V]{close: close, mu: &sync.Mutex{}, open: map[string]*entry[V]{}}
 }
 
-// Get opens what has a key, if nobody has it open. Who comes while it is being opened
-// waits for that one, and nobody for another. release is called once, if there is no
-// error.
+// Get returns the resource for a key, and opens it if it is not open yet. A concurrent caller for the same key waits for that open,
+// but callers for other keys do not. Unless there is an error, the caller must call release once.
 func (s Map[V]) Get(key string, open func() (V, error)) (v V, release func(), err error) {
 	s.mu.Lock()
 	e := s.open[key]

@@ -14,14 +14,15 @@ type Binder struct {
 	names     []string
 	index     map[string]int
 	labels    [][]byte // `"name":` of each column
-	follower  []int    // at i+1, the column that last came after column i; at 0, the column that came first
+	follower  []int    // follower[i+1] is the column that last followed column i, and follower[0] came first
 	values    []Value
 
 	// Alias finds the column for a field whose name matches no column exactly. It returns the column's index, NoColumn or Omitted.
 	// Set Alias before the first row, or leave it nil.
 	Alias func(name string) int
 
-	// With Alias, index also remembers other names: as NoColumn, as Omitted, or as respelled minus the index of their column.
+	// If Alias is set, index also caches other names. It maps them to NoColumn, to Omitted, or to respelled minus the index of
+	// their column.
 	candidates []candidate
 }
 
@@ -33,7 +34,7 @@ const (
 
 const (
 	respelled = -3
-	// maxRemembered bounds the other names in an index, and maxRememberedBytes each of them.
+	// maxRemembered limits the number of other names in an index, and maxRememberedBytes limits the length of each.
 	maxRemembered, maxRememberedBytes = 1024, 128
 )
 
@@ -120,7 +121,7 @@ func byFold(names []string) func(string) int {
 	}
 }
 
-// alias returns the entry of index for a name that is not there yet.
+// alias computes the entry in index for a name that is not cached yet.
 func (b *Binder) alias(name []byte) int {
 	if b.Alias == nil {
 		return NoColumn

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Rejection says why one row or message cannot be converted. Others are not affected. It never holds a value.
+// Rejection says why one row or message cannot be converted. Other rows are not affected. It never contains a value from the row.
 type Rejection struct {
 	Column string // a path with dots; empty for the row as a whole
 	Reason string
@@ -31,8 +31,8 @@ var (
 	ErrNotUTF8  = Reject("the text is not valid UTF-8")
 )
 
-// Mismatch says that the schema or the settings do not fit the data. A person must change one of them, so no row
-// is set aside because of it.
+// Mismatch says that the schema or the settings do not fit the data. A person must change one of them, so it never causes a row to
+// be skipped.
 type Mismatch struct {
 	Column string // a path with dots, or empty
 	Reason string // with the remedy
@@ -67,7 +67,7 @@ func InColumn(column string, err error) error {
 	return err
 }
 
-// FailedRecord is a record of a file that gives no row. Reading continues after it.
+// FailedRecord is a record of a file that cannot be converted to a row. Reading continues after it.
 type FailedRecord struct {
 	Place Place
 	Raw   []byte // a copy of the record, or of its start if it is too large; nil for Parquet

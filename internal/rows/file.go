@@ -46,7 +46,7 @@ type File struct {
 	TempDir string
 }
 
-// ReadFull fills b from the offset, which with b must lie within Size. Its error is never io.EOF.
+// ReadFull fills b from the offset. The whole range must lie within Size. Its error is never io.EOF.
 func (f File) ReadFull(b []byte, offset int64) error {
 	if len(b) == 0 {
 		return nil
@@ -83,7 +83,7 @@ func ParsePosition(position []byte, numbers ...*int64) error {
 		*number, rest, ok = int64(n), rest[max(size, 0):], ok && size > 0 && int64(n) >= 0
 	}
 	if !ok || len(rest) > 0 {
-		return Mismatched("the position in the checkpoint is of another format; keep the format until the file is finished")
+		return Mismatched("the position in the checkpoint belongs to another format; keep the format until the file is finished")
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ type Reader interface {
 	Place() Place
 	// AppendPosition appends the position after the last record, failed or not: at most 64 bytes.
 	AppendPosition(dst []byte) []byte
-	// Consumed returns about how many bytes of File.Size lie before the position.
+	// Consumed returns approximately how many bytes of File.Size lie before the position.
 	Consumed() int64
 	// Close releases buffers. It does not close the File.
 	Close()
@@ -124,13 +124,13 @@ type Reader interface {
 
 // Inferrer is a Reader that finds the layout of its file by itself.
 type Inferrer interface {
-	// Inferred describes what the reader has found so far, for a log. It has no value of a row, and may be empty.
+	// Inferred describes what the reader has found so far, for a log. The text contains no values from rows, and may be empty.
 	Inferred() string
 }
 
-// Warner is a Reader that can tell from the start of its file that a program may lose something.
+// Warner is a Reader that can tell from the start of its file that a program may lose data.
 type Warner interface {
-	// Warning returns the kind and the text of a notice, or two empty strings. The text has no value of a row.
+	// Warning returns the kind and the text of a notice, or two empty strings. The text contains no values from rows.
 	Warning() (kind, text string)
 }
 

@@ -113,7 +113,8 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 	return indexes, nil
 }
 
-// errNoColumn quotes the names only if most of them are declared ones. Otherwise the header may be a row, whose values must not be shown.
+// errNoColumn returns the error for a missing column. It quotes the file's names only if most of them are declared. Otherwise the
+// header may be a row, whose values must not be shown.
 func errNoColumn(column string, names, spare []string) error {
 	unknown := len(slices.DeleteFunc(slices.Clone(spare), func(name string) bool { return name == "" }))
 	if 2*unknown < len(names) {

@@ -59,7 +59,7 @@ func (t Temporal) Append(dst []byte, n int64) ([]byte, error) {
 			return append(dst, `"24:00:00"`...), nil
 		}
 	case Timestamp, Instant:
-		if t.Unit == time.Nanosecond { // these numbers are ordinary times then
+		if t.Unit == time.Nanosecond { // with this unit, these numbers are ordinary times
 			break
 		}
 		switch n {

@@ -206,7 +206,7 @@ func (n Number) Unscaled() int64 {
 
 // AppendBinary appends the digits as a big-endian two's complement of at least size bytes, as Avro and Parquet store them.
 func (n Number) AppendBinary(dst []byte, size int) []byte {
-	var b []byte // of the number, or of its complement if it is negative
+	var b []byte // the bytes of the number, or of its complement if it is negative
 	var fill byte
 	if n.Negative {
 		fill = 0xff
@@ -290,7 +290,7 @@ func AppendBinaryDecimal(dst, b []byte, scale int) ([]byte, error) {
 func AppendFloat(dst []byte, f float64, bits int) []byte {
 	const scale, unit = 4, 1e4
 	switch size := math.Abs(f); {
-	case bits == 64 && 0 < size && size < 1e11 && math.RoundToEven(f*unit)/unit == f: // no other number of up to 15 digits gives this float
+	case bits == 64 && 0 < size && size < 1e11 && math.RoundToEven(f*unit)/unit == f: // no other number of up to 15 digits rounds to this float
 		n, digits := int64(math.RoundToEven(f*unit)), scale
 		for ; digits > 1 && n%10 == 0; digits-- {
 			n /= 10

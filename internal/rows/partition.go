@@ -11,7 +11,8 @@ const NullPartition = "__HIVE_DEFAULT_PARTITION__"
 // PartitionValue is a directory named Column=Text, without its escapes.
 type PartitionValue struct {
 	Column, Text string
-	// IfDeclared is set for a directory in the source's own path. It gives a column only to rows that ask for one of that name.
+	// IfDeclared is set for a directory in the source's own path. It becomes a column only if the rows declare a column with that
+	// name.
 	IfDeclared bool
 }
 

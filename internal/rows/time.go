@@ -25,7 +25,7 @@ func (c *Converter) Instant(v Value) (time.Time, error) {
 	return inZone(t, c.Zone)
 }
 
-// EventTime returns a column of a row in ms since 1970. The column has an Instant, or that number itself.
+// EventTime returns a column of a row in ms since 1970. The column holds either an Instant or a number of ms.
 func (c *Converter) EventTime(row []byte, column string) (int64, error) {
 	v, err := Field(row, column)
 	if err != nil {

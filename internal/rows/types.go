@@ -66,7 +66,7 @@ func (k Kind) Numeric() bool { return k >= TinyInt && k <= Decimal }
 type Type struct {
 	Kind    Kind
 	NotNull bool
-	// Precision is the number of digits of a Decimal, the most characters of a String, or the most bytes of Bytes;
+	// Precision is the number of digits of a Decimal, the maximum length of a String in characters, or the maximum length of Bytes;
 	// 0 means any. For times it is the number of digits after the second.
 	Precision int
 	Scale     int     // digits of a Decimal after the point

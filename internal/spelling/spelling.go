@@ -3,7 +3,7 @@ package spelling
 
 import "strings"
 
-// longest bounds the text that is compared: a line of garbage is no misspelling.
+// longest limits the length of text that is compared, because a line of garbage is not a misspelling.
 const longest = 100
 
 // Nearest returns the candidate with the fewest changed letters if they are few, else the only candidate that ends
@@ -25,7 +25,7 @@ func Nearest(written string, candidates []string) string {
 	return best
 }
 
-// EndingIn returns the only candidate whose lower case has the ending, or "".
+// EndingIn returns the only candidate that has the ending when it is written in lower case, or "".
 func EndingIn(ending string, candidates []string) (found string) {
 	for _, c := range candidates {
 		if strings.HasSuffix(strings.ToLower(c), ending) {

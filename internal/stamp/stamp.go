@@ -7,10 +7,10 @@ import (
 	"errors"
 )
 
-// Origin identifies what has made a result: an operator, a key, and a window or the values of a join.
+// Origin identifies the producer of a result: an operator, a key, and a window or the values of a join.
 type Origin [16]byte
 
-// Place tells the origins of one key apart: the start and the end of a window, or the times and numbers of joined values.
+// Place distinguishes the origins of one key: the start and the end of a window, or the times and numbers of joined values.
 type Place [4]int64
 
 // OriginOf returns the origin for an operator, an encoded key and a place.
@@ -25,7 +25,7 @@ func OriginOf(uid string, key []byte, place Place) Origin {
 	return Origin(sum[:len(Origin{})])
 }
 
-// Stamp marks a provisional result, and whatever stateless functions make of it.
+// Stamp marks a provisional result, and the values that stateless functions derive from it.
 type Stamp struct {
 	Origin Origin
 	// Version rises with each result of the origin.

@@ -1,5 +1,5 @@
-// Package statevalue is how lists and maps of keyed state are written as bytes
-// (docs/protocol.md, 5.9), with and without the times that a TTL keeps.
+// Package statevalue encodes the lists and maps of keyed state as bytes (docs/protocol.md, 5.9), with or without the timestamps
+// that a TTL needs.
 //
 // Without times:
 //
@@ -8,8 +8,8 @@
 //	      keys ascend by their bytes, none is there twice
 //	keys: those of a map, each uint32 length, bytes, ascending
 //
-// With times, int64 milliseconds since 1970 stand before each value, element and
-// entry: when it was last updated. Numbers are little endian.
+// With a TTL, each value, element and entry is preceded by the time of its last update, as int64 milliseconds since 1970. Numbers
+// are little endian.
 //
 // No function keeps its input, and none panics on garbage.
 package statevalue

@@ -21,7 +21,7 @@ func (s State) Fold(dst []byte, op1 Op, first []byte, op2 Op, second []byte) (op
 	return s.foldSame(dst, op1, first, second)
 }
 
-// foldSame is Fold of an op with itself, without a TTL and with a value before.
+// foldSame is like Fold for two ops of the same kind, in a state without a TTL whose key already has a value.
 func (s State) foldSame(dst []byte, op Op, first, second []byte) (Op, []byte, bool) {
 	var out []byte
 	var err error

@@ -16,12 +16,12 @@ const (
 	TimeBytes = 8
 )
 
-// Element is one element of a list, in place.
+// Element is one element of a list. It points into the list's bytes.
 type Element struct {
 	// TimeMs is 0 in a list without times.
 	TimeMs int64
 	Value  []byte
-	// Raw is the element as it stands in the list.
+	// Raw is the element's complete encoding.
 	Raw []byte
 }
 
@@ -68,7 +68,7 @@ var ErrSize = errors.New("wrong size")
 // Time splits the timestamp off the front of a stored value.
 func Time(b []byte) (timeMs int64, rest []byte, err error) {
 	if len(b) < TimeBytes {
-		return 0, nil, fmt.Errorf("%w: %d bytes where a time should be", ErrMalformed, len(b))
+		return 0, nil, fmt.Errorf("%w: expected a timestamp, but only %d bytes are left", ErrMalformed, len(b))
 	}
 	return int64(binary.LittleEndian.Uint64(b)), b[TimeBytes:], nil
 }
@@ -84,10 +84,10 @@ func Expired(timeMs, ttlMs, nowMs int64) bool {
 	return ttlMs > 0 && timeMs <= math.MaxInt64-ttlMs && timeMs+ttlMs <= nowMs
 }
 
-// chunk takes a length and as many bytes off the front.
+// chunk reads a length, and then that many bytes, from the front of b.
 func chunk(b []byte) (value, rest []byte, err error) {
 	if len(b) < lengthBytes {
-		return nil, nil, fmt.Errorf("%w: %d bytes where a length should be", ErrMalformed, len(b))
+		return nil, nil, fmt.Errorf("%w: expected a length, but only %d bytes are left", ErrMalformed, len(b))
 	}
 	n := binary.LittleEndian.Uint32(b)
 	b = b[lengthBytes:]

@@ -5,12 +5,12 @@ import (
 	"fmt"
 )
 
-// Entry is one entry of a map, in place.
+// Entry is one entry of a map. It points into the map's bytes.
 type Entry struct {
 	// TimeMs is 0 in a map without times.
 	TimeMs     int64
 	Key, Value []byte
-	// Raw is the entry as it stands in the map.
+	// Raw is the entry's complete encoding.
 	Raw []byte
 }
 
@@ -51,7 +51,7 @@ func CheckMap(m []byte, timed bool, size int) (n int, err error) {
 			return 0, fmt.Errorf("entry %d: %w", n, err)
 		}
 		if n > 0 && bytes.Compare(last, e.Key) >= 0 {
-			return 0, fmt.Errorf("entry %d: %w: its key does not follow the one before", n, ErrMalformed)
+			return 0, fmt.Errorf("entry %d: %w: its key does not sort after the previous key", n, ErrMalformed)
 		}
 		if size > 0 && len(e.Value) != size {
 			return 0, fmt.Errorf("entry %d has a value of %d bytes, its type has %d: %w", n, len(e.Value), size, ErrSize)
@@ -61,7 +61,7 @@ func CheckMap(m []byte, timed bool, size int) (n int, err error) {
 	return n, nil
 }
 
-// NextKey takes the first key off keys that are not empty.
+// NextKey splits the first key off a non-empty column of keys.
 func NextKey(keys []byte) (key, rest []byte, err error) { return chunk(keys) }
 
 // AppendKey adds a key, which must sort after all existing keys.
@@ -76,7 +76,7 @@ func CheckKeys(keys []byte) (n int, err error) {
 			return 0, fmt.Errorf("key %d: %w", n, err)
 		}
 		if n > 0 && bytes.Compare(last, key) >= 0 {
-			return 0, fmt.Errorf("key %d: %w: it does not follow the one before", n, ErrMalformed)
+			return 0, fmt.Errorf("key %d: %w: it does not sort after the previous key", n, ErrMalformed)
 		}
 		last = key
 	}
@@ -106,7 +106,7 @@ func (r *entryReader) next() {
 	}
 }
 
-// FindEntry returns the entry of a map that has a key.
+// FindEntry returns the entry with the given key in a map.
 func FindEntry(m, key []byte, timed bool) (e Entry, found bool, err error) {
 	for len(m) > 0 && err == nil {
 		if e, m, err = NextEntry(m, timed); err == nil && string(e.Key) == string(key) {

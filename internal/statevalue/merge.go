@@ -4,9 +4,9 @@ import "bytes"
 
 // TTL is how long entries of a state live.
 type TTL struct {
-	// Ms is 0 where the state has no TTL: its values have no times then.
+	// Ms is 0 if the state has no TTL, in which case its values have no timestamps.
 	Ms int64
-	// NowMs is the time of the change or of the look at it.
+	// NowMs is the time of the current change or read.
 	NowMs int64
 }
 
@@ -30,7 +30,7 @@ func StampList(dst, list []byte, t TTL) ([]byte, error) {
 	return dst, nil
 }
 
-// StampMap is StampList for a map.
+// StampMap is like StampList, for a map.
 func StampMap(dst, m []byte, t TTL) ([]byte, error) {
 	return MergeMap(dst, nil, m, t)
 }

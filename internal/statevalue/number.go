@@ -8,8 +8,8 @@ import (
 // NumberBytes is the length of an int64 or float64 value.
 const NumberBytes = 8
 
-// canonicalNaN replaces every NaN that arithmetic yields: which NaN comes out
-// of Inf-Inf differs between processors, and replicas must not.
+// canonicalNaN replaces every NaN that arithmetic yields. The NaN that Inf-Inf produces differs between processors, and replicas
+// must not differ.
 const canonicalNaN uint64 = 0x7ff8000000000000
 
 // combine returns old (op) operand as the bits of a value of type t. It is
@@ -28,8 +28,7 @@ func combine(t Type, op Op, old, operand uint64) uint64 {
 	}
 }
 
-// combineFloat is combine for doubles: NaN wins over every number and -0 is
-// below +0, as in Java's Math.min and Go's min.
+// combineFloat is like combine, for doubles. NaN wins over every number and -0 is below +0, as in Java's Math.min and Go's min.
 func combineFloat(op Op, old, operand float64) uint64 {
 	var r float64
 	switch op {

@@ -9,18 +9,17 @@ import (
 // are Value.
 type Kind uint8
 
-// The kinds. The numbers are those of snapshots.
+// The kinds of state. Snapshots store these numbers.
 const (
 	Value Kind = 0
 	List  Kind = 1
 	Map   Kind = 2
 )
 
-// Type is the declared type of a state, as far as ops need it: of the value, of the
-// elements of a list, of the values of a map.
+// Type is the declared type of a state, as far as ops need it. For a list or a map, it is the type of the elements or values.
 type Type uint8
 
-// The types. The numbers are those of snapshots.
+// The types. Snapshots store these numbers.
 const (
 	Other   Type = 0
 	Int64   Type = 1
@@ -41,7 +40,7 @@ func (t Type) size() int {
 	return 0
 }
 
-// Op is an operation on a key, by the numbers of FlushOp.
+// Op is an operation on a key. Its values are those of FlushOp.
 type Op = byte
 
 // The operations.
@@ -54,7 +53,7 @@ const (
 	OpAppend    Op = 6
 	OpMapPut    Op = 7
 	OpMapDelete Op = 8
-	// OpStored sets a list or map with its times, as it was stored. Clients do not have it.
+	// OpStored sets a list or map with its times, as it was stored. Clients never send it.
 	OpStored Op = 64
 )
 
@@ -63,9 +62,8 @@ var ErrType = errors.New("wrong kind or type")
 
 // State holds the kind, type and TTL that are needed to interpret a stored value.
 //
-// A stored value is as Get returns it: with a TTL, a time stands before the value,
-// or before each element of a list or entry of a map. An empty list or map is no
-// value: the key is absent.
+// A stored value has the form that Get returns. With a TTL, a timestamp precedes the value, or each element of a list or entry of a
+// map. An empty list or map is not stored, so its key is absent.
 type State struct {
 	Kind Kind
 	Type Type
@@ -85,7 +83,7 @@ func (s State) CheckOperand(op Op, operand []byte) (size int, err error) {
 	case op == OpDelete:
 		return 0, nil
 	case !s.Allows(op):
-		return 0, fmt.Errorf("%w: kind and type do not have the op %d", ErrType, op)
+		return 0, fmt.Errorf("%w: the state's kind and type do not support the op %d", ErrType, op)
 	case s.Kind == Value && s.Type.Numeric() && size != NumberBytes:
 		return 0, fmt.Errorf("%w: number of %d bytes", ErrSize, size)
 	}
@@ -110,7 +108,7 @@ func (s State) CheckOperand(op Op, operand []byte) (size int, err error) {
 	return size, nil
 }
 
-// Allows reports whether the state's kind and type have an op other than DELETE.
+// Allows reports whether the state's kind and type support an op other than DELETE.
 func (s State) Allows(op Op) bool {
 	switch op {
 	case OpPut:
@@ -195,7 +193,7 @@ func (s State) Combine(dst []byte, op Op, old []byte, found bool, operand []byte
 	return value, len(value) > from, nil
 }
 
-// combineValue is Combine for one value.
+// combineValue is like Combine, for a single value.
 func (s State) combineValue(dst []byte, op Op, old []byte, found bool, operand []byte, t TTL) ([]byte, error) {
 	if t.Ms > 0 {
 		dst = AppendTime(dst, t.NowMs)

@@ -13,10 +13,10 @@ func AppendVersion(dst []byte, version uint32) []byte {
 	return binary.LittleEndian.AppendUint32(dst, version)
 }
 
-// Version takes the version of the type off the front.
+// Version splits the version of the type off the front of a value.
 func Version(b []byte) (version uint32, rest []byte, err error) {
 	if len(b) < VersionBytes {
-		return 0, nil, fmt.Errorf("%w: %d bytes where the version of a type should be", ErrMalformed, len(b))
+		return 0, nil, fmt.Errorf("%w: expected a type version, but only %d bytes are left", ErrMalformed, len(b))
 	}
 	return binary.LittleEndian.Uint32(b), b[VersionBytes:], nil
 }

@@ -1,12 +1,10 @@
-// Package testport gives tests ports that stay theirs.
+// Package testport reserves ports for tests.
 //
-// A node that is killed and started again needs the port that it had, which port 0
-// would not give it, and in between nobody may take it: a node of another test there
-// is one of another cluster to the node's peers. So a port belongs to a test process
-// from when it is given out until the process ends, whether somebody listens on it or
-// not: the process holds the UDP port of the same number. The kernel lets go of that
-// whatever ends the process, it counts as far as the TCP port does, and nothing else
-// here uses UDP.
+// A node that is killed and restarted needs its old port, which port 0 would not give it. No other test may take the port in
+// between, or the node's peers would find a node of another cluster there. So a port belongs to a test process from when it is
+// handed out until the process ends, whether or not anything listens on it. The process reserves it by holding the UDP port with
+// the same number. The kernel releases that however the process ends, it has the same scope as the TCP port, and nothing else here
+// uses UDP.
 package testport
 
 import (
@@ -17,10 +15,9 @@ import (
 	"testing"
 )
 
-// The range lies below that of outgoing connections (from 32768), so that no client
-// has the port of a node which is started again; and beside the ports that `holdfast
-// cluster start` takes (from 12000) and those of the end-to-end tests' Kafka (from
-// 19092), which hold nothing.
+// The range lies below the ephemeral ports (from 32768), so that no outgoing connection takes the port of a restarting node. It
+// also avoids the ports of `holdfast cluster start` (from 12000) and of the end-to-end tests' Kafka (from 19092), which are not
+// reserved.
 const from, until = 20000, 32000
 
 var (
@@ -49,7 +46,7 @@ func Free(t testing.TB, n int) []string {
 	return out
 }
 
-// take holds a port if nobody listens on it.
+// take reserves a port if nobody listens on it.
 func take(address string) (net.PacketConn, error) {
 	hold, err := net.ListenPacket("udp4", address)
 	if err != nil {

@@ -42,8 +42,8 @@ func (s *Source) Client(serverName string, protocols ...string) *tls.Config {
 	m := s.Current()
 	c := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, ServerName: serverName, RootCAs: m.Roots}
 	if m.Cert != nil {
-		// Also where the other end lists authorities that are not this one's: its
-		// refusal says more than that no certificate was shown.
+		// Present the certificate even if the peer lists other CAs. Its refusal is then more informative than a missing
+		// certificate.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return m.Cert, nil }
 	}
 	return c

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// HandshakeError is a handshake that failed, in words for a person. It unwraps to
-// what crypto/tls said.
+// HandshakeError explains a failed handshake in plain words. It unwraps to the error from crypto/tls.
 type HandshakeError struct {
 	text string
 	err  error
@@ -77,9 +76,8 @@ func explained(err error, format string, args ...any) error {
 	return &HandshakeError{text: fmt.Sprintf(format, args...), err: err}
 }
 
-// IsAlert reports whether the other end broke the connection off with an alert: in
-// TLS 1.3 that is how it refuses a certificate, after the dialing end's handshake
-// is over.
+// IsAlert reports whether the peer ended the connection with an alert. In TLS 1.3, that is how it rejects a certificate after the
+// client's handshake has completed.
 func IsAlert(err error) bool { return alert(err) != "" }
 
 func alert(err error) string {
@@ -110,7 +108,7 @@ func Linger(conn net.Conn, limit time.Time) {
 	if !ok || half.CloseWrite() != nil || conn.SetReadDeadline(limit) != nil {
 		return
 	}
-	_, _ = io.CopyN(io.Discard, conn, maxLinger) // it ends with the other end, the limit or the bound
+	_, _ = io.CopyN(io.Discard, conn, maxLinger) // ends when the peer closes, or at the deadline or size limit
 }
 
 const maxLinger = 64 << 10

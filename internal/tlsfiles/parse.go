@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// parse makes material of the contents of the files, whose names it tells in
-// errors. Content never is in an error: one of the files is a secret.
+// parse converts the contents of the files into Material. Errors name the files but never quote their content, because one of them
+// is a secret.
 func (s *Source) parse(raw [][]byte) (*Material, error) {
 	m := &Material{}
 	var err error
@@ -44,14 +44,14 @@ func (f Files) pair(cert, key []byte) (*tls.Certificate, error) {
 	} else if block.Headers["DEK-Info"] != "" || block.Type == "ENCRYPTED PRIVATE KEY" {
 		return nil, f.Key.errorf("is encrypted with a passphrase, which a node cannot ask for")
 	}
-	// The two errors of crypto/tls about a key that is one, and not the right one.
+	// The two errors of crypto/tls for a valid key that does not match the certificate.
 	if text := err.Error(); text == "tls: private key does not match public key" || text == "tls: private key type does not match public key type" {
 		return nil, f.Key.errorf("is not the key of the certificate in %s", f.Cert.Name)
 	}
 	return nil, f.Key.errorf("has no private key that can be used: %w", err)
 }
 
-// certificates are those in PEM, at least one.
+// certificates parses the certificates in a PEM file, which must have at least one.
 func (f File) certificates(raw []byte) ([]*x509.Certificate, error) {
 	var out []*x509.Certificate
 	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
@@ -78,7 +78,7 @@ func (f File) pool(raw []byte) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	usable, last := 0, error(nil)
 	for _, c := range certs {
-		// An old authority may stay in the file, as long as there is another one.
+		// An expired CA certificate may stay in the file, as long as there is a valid one.
 		if err := f.valid(c, time.Now()); err != nil {
 			last = err
 			continue
@@ -102,7 +102,7 @@ func (f File) valid(c *x509.Certificate, now time.Time) error {
 	return nil
 }
 
-// errorf begins with the setting and the file.
+// errorf returns an error that begins with the setting and the file.
 func (f File) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %s: %w", f.Setting, f.Name, fmt.Errorf(format, args...))
 }

@@ -1,11 +1,8 @@
-// Package tlsfiles keeps certificates that come from files and takes up what
-// changes in them, so that they are rotated without a restart.
+// Package tlsfiles loads certificates from files and picks up changes to them, so that they can be rotated without a restart.
 //
-// The files are read at every handshake, and parsed when their content has
-// changed. That is some microseconds beside the signatures of the handshake, and
-// it needs no watcher that can miss an event, no timer and no goroutine; it works
-// with files that are replaced, written in place, or behind links that are
-// switched. Names come up in errors with the setting that they are the value of.
+// The files are read at every handshake, and parsed when their content has changed. That adds a few microseconds to the handshake's
+// signatures, and needs no timer, no goroutine, and no watcher that could miss an event. It works with files that are replaced,
+// written in place, or reached through links that are switched. Errors name each file together with its setting.
 package tlsfiles
 
 import (
@@ -24,21 +21,21 @@ import (
 // File is the path of a file, and the name of the setting that gave it.
 type File struct{ Setting, Name string }
 
-// Files are the files of one end of connections.
+// Files names the TLS files of one end of a connection.
 type Files struct {
-	// Cert has this end's certificate, with those between it and the authority
-	// behind it, and Key its private key; both in PEM. Without them this end shows
-	// no certificate.
+	// Cert holds this end's certificate, followed by any intermediate certificates, and Key holds its private key. Both are PEM.
+	// Without them, this end presents no certificate.
 	Cert, Key File
-	// CA has the authorities whose certificates are accepted, in PEM.
+	// CA holds the trusted CA certificates, in PEM.
 	CA File
-	// Optional lets the other end of a server come without a certificate. One that it shows must still be of CA.
+	// Optional lets clients connect to a server without a certificate. A certificate that they do present must still be issued by
+	// CA.
 	Optional bool
 }
 
-// Missing is the file that is not set although another one needs it.
+// Missing describes a file that is not set although another file needs it.
 type Missing struct {
-	// Setting is the one that is not set.
+	// Setting names the setting that is not set.
 	Setting string
 	// Because says why it is needed.
 	Because string
@@ -58,15 +55,15 @@ func (f Files) Incomplete() *Missing {
 	return nil
 }
 
-// Material is what the files held when they were read.
+// Material is the parsed content of the files at the time they were read.
 type Material struct {
-	// Cert is nil where there is none.
+	// Cert is nil if there is no certificate.
 	Cert *tls.Certificate
-	// Roots is nil where there is no file of authorities.
+	// Roots is nil if there is no CA file.
 	Roots *x509.CertPool
 }
 
-// Source gives the material of files as they are now. Safe for concurrent use.
+// Source provides the current content of the files. It is safe for concurrent use.
 type Source struct {
 	files Files
 	check func(*Material) error
@@ -138,8 +135,7 @@ func (s *Source) describe() string {
 	return fmt.Sprintf("%s (%s, until %s)", s.files.Cert.Name, subject(s.now.Cert.Leaf), s.now.Cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 }
 
-// read returns the content of certificate, key and authorities, nil for what is
-// not set.
+// read returns the content of the certificate, key and CA files, with nil for each file that is not set.
 func (s *Source) read() ([][]byte, error) {
 	out := make([][]byte, 3)
 	var errs []error

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// CA is an authority.
+// CA is a certificate authority.
 type CA struct {
 	t    testing.TB
 	cert *x509.Certificate
@@ -27,19 +27,19 @@ type CA struct {
 	PEM []byte
 }
 
-// Leaf says what a certificate is.
+// Leaf describes a certificate to issue.
 type Leaf struct {
 	// Name is the common name.
 	Name string
 	// Hosts are names and IP addresses.
 	Hosts []string
-	// NotBefore and NotAfter: an hour ago and a day ahead if zero.
+	// NotBefore and NotAfter default to an hour ago and a day from now.
 	NotBefore, NotAfter time.Time
-	// Uses: for both ends if nil.
+	// Uses defaults to both client and server authentication.
 	Uses []x509.ExtKeyUsage
 }
 
-// NewCA makes an authority.
+// NewCA creates a certificate authority.
 func NewCA(t testing.TB, name string) *CA {
 	t.Helper()
 	key := newKey(t)
@@ -86,7 +86,7 @@ func (ca *CA) Issue(l Leaf) (cert, key []byte) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})
 }
 
-// Revoke makes the list of revoked certificates, in PEM as they are.
+// Revoke returns a revocation list for the certificates. Both the list and the certificates are PEM.
 func (ca *CA) Revoke(until time.Time, certs ...[]byte) []byte {
 	ca.t.Helper()
 	list := x509.RevocationList{Number: serial(ca.t), ThisUpdate: time.Now().Add(-time.Hour), NextUpdate: until}
@@ -108,8 +108,7 @@ func (ca *CA) Write(dir, file string, l Leaf) (cert, key string) {
 	return WriteFile(ca.t, filepath.Join(dir, file+".crt"), c), WriteFile(ca.t, filepath.Join(dir, file+".key"), k)
 }
 
-// WriteFile replaces a file in one step, as whoever rotates certificates should,
-// and returns its name.
+// WriteFile replaces a file atomically, as a certificate rotation should, and returns its name.
 func WriteFile(t testing.TB, name string, content []byte) string {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))

@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// Build is what a program was built from.
+// Build describes the source that a program was built from.
 type Build struct {
 	Version string `json:"version"`
 	Go      string `json:"go"`
-	// Commit is the revision: whole where it was built in a checkout, its beginning where it
-	// was installed as a module, and empty where neither is known.
+	// Commit is the revision. It is complete for a build in a checkout, abbreviated for an installed module, and empty if it is
+	// unknown.
 	Commit string `json:"commit,omitempty"`
-	// Modified is set where the checkout had changes that are in no commit.
+	// Modified is set if the checkout had uncommitted changes.
 	Modified bool `json:"modified,omitempty"`
 }
 
-// packaged is the commit of a build of `make packages`, with +dirty after it if there were changes. The linker sets it:
-// what the go command stamps differs between a clone and a work tree, and packages must not.
+// packaged is the commit of a build by `make packages`, followed by +dirty if there were uncommitted changes. The linker sets it,
+// because the go command's own stamp differs between a clone and a work tree, and packages must be identical.
 var packaged string
 
 // ThisBuild describes the running program.
@@ -31,7 +31,7 @@ func ThisBuild() Build {
 	return buildOf(info)
 }
 
-// pseudoVersion is the version of a module that has no tag: it ends with a time and a commit.
+// pseudoVersion matches the version of an untagged module, which ends with a time and a commit.
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(\+dirty)?$`)
 
 func buildOf(info *debug.BuildInfo) Build {

@@ -81,7 +81,7 @@ func TestCommand_Agent(t *testing.T) {
 		t.Errorf("--join alone: %v, %+v", err, cfg)
 	}
 	for want, args := range map[string][]string{
-		"an agent has no vote":           {"--agent"},
+		"an agent is not a voter":        {"--agent"},
 		"only agents join at an address": {"--join", "n1:7080"},
 		"neither true, false nor a list": {"--agent", "--join", "n1:port"},
 		"unknown command":                {"--agent", "n1:7080"},

@@ -65,7 +65,7 @@ func TestPlans_AreRefusedWithTheCause(t *testing.T) {
 		{source + `steps { uid: "step-0" inputs {} function {} }`, "two operators have the uid"},
 		{source + `attach: true`, "each step must be a function without inputs"},
 		{source + `settings { key: "execution.checkpointing.intervall" value: "1 s" }`, "execution.checkpointing.interval?"},
-		{source + `settings { key: "data-dir" value: "/" }`, "a key of nodes"},
+		{source + `settings { key: "data-dir" value: "/" }`, "configures nodes, not jobs"},
 		{source + `settings { key: "state.working-copy.size" value: "2 gb" }`, "state.working-copy.size in the simple mode"},
 		{source + `environment { key: "HOLDFAST_PARALLELISM" value: "many" }`, "HOLDFAST_PARALLELISM must be a number"},
 		{source + `config_file: "parallelism.default: -4" environment { key: "HOLDFAST_CONFIG" value: "job.yaml" }`, "job.yaml:1"},

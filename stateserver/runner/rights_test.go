@@ -85,7 +85,7 @@ func TestRights_AreThoseOfTheCaller(t *testing.T) {
 		"--read":                                     plan("alice", "orders", "", "format", "registry", "registry.url", registrytest.Start(t).URL),
 		"ssl.ca.location names a file":               plan("alice", "orders", "", "security.protocol", "SSL", "ssl.ca.location", filepath.Join(dir, "other")),
 		"ssl.keystore.location names a file":         plan("alice", "orders", "", "security.protocol", "SSL", "ssl.keystore.location", filepath.Join(dir, "other")),
-		"files are not read here": plan("alice", "orders", "", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "OAUTHBEARER",
+		"files cannot be read for this client": plan("alice", "orders", "", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "OAUTHBEARER",
 			"sasl.oauthbearer.token.endpoint.url", "file://"+filepath.Join(dir, "other")),
 		"sasl.kerberos.principal is missing": plan("alice", "orders", "", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "GSSAPI"),
 	} {

@@ -42,7 +42,7 @@ func TestCheckFlush(t *testing.T) {
 		"list":              {list, value(6, "\x01\x00\x00\x00a"), ""},
 		"list cut":          {list, value(6, "\x01\x00\x00\x00"), "operation 1: keyed: malformed input: state 1: element 0"},
 		"put of a cut list": {list, value(1, "abc"), "rule 5.9"},
-		"map twice a key":   {maps, value(7, strings.Repeat("\x01\x00\x00\x00a\x00\x00\x00\x00", 2)), "its key does not follow the one before"},
+		"map twice a key":   {maps, value(7, strings.Repeat("\x01\x00\x00\x00a\x00\x00\x00\x00", 2)), "its key does not sort after the previous key"},
 		"fine":              {plain, func(*holdfastv1.FlushSection) {}, ""},
 		"fine by partition": {byPartition, func(s *holdfastv1.FlushSection) { s.KeyGroup = proto.Uint32(3) }, ""},
 		"state":             {plain, func(s *holdfastv1.FlushSection) { s.StateId = 7 }, "Flush seq 5, section 0: unknown state id 7"},

@@ -27,7 +27,7 @@ func NewSource(paths ...string) *Source { return &Source{paths} }
 // Spec implements source.Source.
 func (s *Source) Spec() (source.Spec, error) {
 	if len(s.paths) == 0 {
-		return source.Spec{}, fmt.Errorf("%w: no files are named", source.ErrPermanent)
+		return source.Spec{}, fmt.Errorf("%w: the source needs at least one file", source.ErrPermanent)
 	}
 	return source.Spec{Connector: "file", Topics: s.paths}, nil
 }

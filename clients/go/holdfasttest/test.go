@@ -126,7 +126,7 @@ func (test *Test) Quiet(time int64) {
 	test.t.Helper()
 	n := test.start()
 	if n.spec.GetStrictTime() {
-		test.t.Fatal("the clock does not move strict time: call Watermark")
+		test.t.Fatal("Quiet has no effect in strict time, where the clock does not move the watermark; call Watermark")
 	}
 	n.watermark(time, n.data)
 }

@@ -52,5 +52,5 @@ func (nowhere) DiscoverSplits(context.Context, source.DiscoverOptions) ([]source
 }
 
 func (nowhere) Open(context.Context, source.OpenOptions) (source.Reader, error) {
-	return nil, errors.New("holdfasttest: the source of a test is not read")
+	return nil, errors.New("holdfasttest: the placeholder source cannot be read; send values with Input.Send")
 }

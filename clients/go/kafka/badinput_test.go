@@ -47,7 +47,7 @@ func TestSource_BadInput(t *testing.T) {
 		{"no start position", discover(b.source(Properties{"auto.offset.reset": "none"})),
 			"source cannot be read as configured: " + testTopic + "[0] has no committed offset in range and auto.offset.reset is none; set that to earliest or latest, or commit an offset for the group"},
 		{"unknown reset policy", discover(b.source(Properties{"auto.offset.reset": "sometimes"})),
-			`source cannot be read as configured: auto.offset.reset is "sometimes" and must be latest, earliest or none`},
+			`source cannot be read as configured: auto.offset.reset is "sometimes", but must be latest, earliest or none`},
 		{"unknown property", discover(b.source(Properties{"no.such.property": "x"})),
 			"source cannot be read as configured: the properties are not understood: no.such.property is not a property of a consumer that the source understands"},
 	} {

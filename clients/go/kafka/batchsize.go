@@ -136,14 +136,14 @@ func (b *batchSizes) refused(r *kgo.Record, err error) error {
 	case size > bound && !guessed:
 		return fmt.Errorf("a record for partition %d has %d bytes, but message.max.bytes of the sink is %d: %w", r.Partition, size-batchRoom, bound, err)
 	case size <= bound && 2*int64(size) > int64(bound): // it was alone
-		return fmt.Errorf("a record for partition %d has %d bytes, which is more than the topic takes; raise its max.message.bytes: %w", r.Partition, size-batchRoom, err)
+		return fmt.Errorf("a record for partition %d has %d bytes, which is more than the topic accepts; raise its max.message.bytes: %w", r.Partition, size-batchRoom, err)
 	}
 	b.learned.mu.Lock()
 	defer b.learned.mu.Unlock()
 	if n := b.learned.by[r.Topic]; n == 0 || n == bound || n < size {
 		b.learned.by[r.Topic] = max(bound/8, size, leastBatch)
 	}
-	return fmt.Errorf("batches of %d bytes are more than the topic takes; the next attempt makes smaller ones: %w", bound, err)
+	return fmt.Errorf("batches of %d bytes are larger than the topic accepts; the next attempt uses smaller batches: %w", bound, err)
 }
 
 // leastBatch is the smallest batch size limit that franz-go accepts.

@@ -99,7 +99,7 @@ func TestBatchSizes_AreLearned(t *testing.T) {
 	t.Logf("%d attempts", tries)
 	var err error
 	for range 5 {
-		if err = attempt(sink.Record{Value: make([]byte, 7000)}); err != nil && strings.Contains(err.Error(), "7000 bytes, which is more than the topic takes; raise its max.message.bytes") {
+		if err = attempt(sink.Record{Value: make([]byte, 7000)}); err != nil && strings.Contains(err.Error(), "7000 bytes, which is more than the topic accepts; raise its max.message.bytes") {
 			return
 		}
 	}

@@ -68,7 +68,7 @@ func (s *Source) newClient(log *slog.Logger) (*client, error) {
 
 func (c *client) close() {
 	if err := c.cluster.close(); err != nil {
-		c.log.Warn("the Kafka consumer did not close well", "error", err)
+		c.log.Warn("the Kafka consumer did not close cleanly", "error", err)
 	}
 }
 
@@ -178,7 +178,7 @@ func (c *client) partitions(ctx context.Context) (splits []source.Split, err err
 		}
 	}
 	if every, _ := c.source.discovery(); len(splits) == 0 && every == 0 {
-		return nil, fmt.Errorf("%w: no topic on %s matches %q, and none is looked for later", source.ErrSourceNotFound, c.source.properties["bootstrap.servers"], c.source.patternText())
+		return nil, fmt.Errorf("%w: no topic on %s matches %q, and the source does not look for new topics later", source.ErrSourceNotFound, c.source.properties["bootstrap.servers"], c.source.patternText())
 	}
 	return splits, nil
 }

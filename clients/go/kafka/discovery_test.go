@@ -223,7 +223,7 @@ func TestReader_TopicDeleted(t *testing.T) {
 		err = r.Poll(t.Context(), &batch, 1)
 		return err != nil
 	})
-	if !errors.Is(err, source.ErrSourceNotFound) || !strings.Contains(err.Error(), `topic "input-topic" is gone`) {
+	if !errors.Is(err, source.ErrSourceNotFound) || !strings.Contains(err.Error(), `topic "input-topic" disappeared`) {
 		t.Fatalf("poll returned %v", err)
 	}
 }

@@ -47,7 +47,7 @@ func engineOf(properties Properties) (Engine, error) {
 	case "", Librdkafka, Columnar:
 		return e, nil
 	}
-	return "", fmt.Errorf("%s is %q and must be %s or %s", from, name, Columnar, Librdkafka)
+	return "", fmt.Errorf("%s is %q, but must be %s or %s", from, name, Columnar, Librdkafka)
 }
 
 // choose creates an object with the engine that the properties request. If they request none, it uses the columnar engine if that
@@ -63,13 +63,13 @@ func choose[T any](properties Properties, ignored []string, permanent error, log
 	case e == Librdkafka && engine.Librdkafka != nil, free && len(ignored) > 0:
 		return librdkafka()
 	case e == Librdkafka:
-		warnOnce(log, "this program does not have the engine librdkafka, and uses columnar; to have it, import "+engine.Module)
+		warnOnce(log, "this program does not include the engine librdkafka, so it uses columnar; to include it, import "+engine.Module)
 	}
 	if made, err = columnar(); free && errors.Is(err, kafkaconf.ErrNotUnderstood) {
 		return librdkafka()
 	}
 	if err == nil && len(ignored) > 0 {
-		warnOnce(log, "properties of librdkafka that the engine columnar does not have are ignored: "+strings.Join(ignored, ", "))
+		warnOnce(log, "the engine columnar ignores these librdkafka properties: "+strings.Join(ignored, ", "))
 	}
 	return made, err
 }

@@ -184,10 +184,10 @@ func (c *client) pass(splits []source.Split, gaps []gap, logs map[TopicPartition
 		sp := &splits[g.split]
 		switch {
 		case i < mostNamed:
-			c.log.Warn("records are passed over, as was accepted", "topic", sp.Topic, "partition", sp.Partition,
+			c.log.Warn("skipping missing records, because the gap was accepted", "topic", sp.Topic, "partition", sp.Partition,
 				"gap", string(g.kind), "from", sp.StartOffset, "to", g.first)
 		case i == mostNamed:
-			c.log.Warn("and so are records of others", "partitions", len(gaps)-i)
+			c.log.Warn("skipping missing records in further partitions too", "partitions", len(gaps)-i)
 		}
 		sp.StartOffset, sp.LeaderEpoch = g.first, -1
 		switch l := logs[partitionOf(*sp)]; {

@@ -291,7 +291,7 @@ func TestSource_AnotherCluster(t *testing.T) {
 	if p := r.Positions(nil); p[0].NextOffset != 2 || p[1].NextOffset != 0 || p[0].Origin.ClusterID != "mirror" {
 		t.Errorf("positions %v", p)
 	}
-	if n := logs.count("records are passed over"); n != 2 {
+	if n := logs.count("skipping missing records, because"); n != 2 {
 		t.Errorf("%d partitions were named in %s", n, logs)
 	}
 }

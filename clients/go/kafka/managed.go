@@ -44,7 +44,7 @@ func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOption
 		return err
 	}
 	if n := s.parallelism(); found[s.topic.name].partitions < n {
-		log.Warn("the topic between two parts of the job has fewer partitions than subtasks read it: some of these have nothing to do",
+		log.Warn("the topic between two parts of the job has fewer partitions than reading subtasks, so some subtasks are idle",
 			"topic", s.topic.name, "partitions", found[s.topic.name].partitions, "subtasks", n)
 	}
 	return s.checkConfig(ctx, admin, log)
@@ -82,7 +82,7 @@ func (s *topicSource) create(ctx context.Context, c *client, admin *kadm.Client)
 		return nil, nil
 	})
 	if errors.Is(why, kerr.TopicAuthorizationFailed) || errors.Is(why, kerr.ClusterAuthorizationFailed) {
-		return fmt.Errorf("%w: the program may not create the topic %q: give it the right Create for the topic, or create the topic: %w", source.ErrPermanent, s.topic.name, why)
+		return fmt.Errorf("%w: the program may not create the topic %q: grant it the permission Create on the topic, or create the topic yourself: %w", source.ErrPermanent, s.topic.name, why)
 	}
 	if why != nil {
 		return fmt.Errorf("%w: create the topic %q: %w", source.ErrPermanent, s.topic.name, why)
@@ -103,10 +103,10 @@ func (s *topicSource) checkConfig(ctx context.Context, admin *kadm.Client, log *
 	for _, c := range found[0].Configs {
 		switch v := c.MaybeValue(); {
 		case c.Key == "cleanup.policy" && strings.Contains(v, "compact"):
-			return fmt.Errorf("%w: the topic %q is compacted (cleanup.policy=%s): of each key only the newest record would get to the part of the job after it; "+
+			return fmt.Errorf("%w: the topic %q is compacted (cleanup.policy=%s): only the newest record of each key would reach the next part of the job; "+
 				"set cleanup.policy=delete", source.ErrPermanent, s.topic.name, v)
 		case c.Key == "retention.ms" && v != "-1":
-			log.Warn("Kafka deletes records of the topic between two parts of the job by the time of their events, read or not; retention.ms=-1 keeps them",
+			log.Warn("Kafka deletes records from the topic between two parts of the job by their event time, even if they are unread; set retention.ms=-1 to keep them",
 				"topic", s.topic.name, "retention.ms", v)
 		}
 	}
@@ -180,6 +180,6 @@ func (r *topicReader) delete(splits []source.Split, before []source.Position, cr
 		err = found.Error()
 	}
 	if err != nil {
-		warnOnce(r.log, fmt.Sprintf("records of the topic %s that were read are not deleted; the program needs the right Delete for it: %v", r.source.topic.name, err))
+		warnOnce(r.log, fmt.Sprintf("cannot delete the records that were read from the topic %s; the program needs the permission Delete on it: %v", r.source.topic.name, err))
 	}
 }

@@ -118,8 +118,8 @@ func TestSource_StartingOffsetsThatAreNotThere(t *testing.T) {
 		start OffsetsInitializer
 		want  string
 	}{
-		"gone":            {Offsets(map[TopicPartition]int64{part(1): 0}), "the starting offset 0 of input-topic[1] is not there: it has offsets from 1 to 3"},
-		"not there yet":   {Offsets(map[TopicPartition]int64{part(0): 4}), "the starting offset 4 of input-topic[0] is not there: it has offsets from 0 to 3"},
+		"gone":            {Offsets(map[TopicPartition]int64{part(1): 0}), "the starting offset 0 of input-topic[1] does not exist: the partition has offsets from 1 to 3"},
+		"not there yet":   {Offsets(map[TopicPartition]int64{part(0): 4}), "the starting offset 4 of input-topic[0] does not exist: the partition has offsets from 0 to 3"},
 		"never committed": {CommittedOffsets(ResetNone), "input-topic[1] has no committed offset"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -15,12 +15,12 @@ var owned = map[string]struct{ value, why string }{
 	"enable.auto.commit":            {"false", "positions belong to checkpoints"},
 	"auto.commit.enable":            {"false", "positions belong to checkpoints"},
 	"enable.auto.offset.store":      {"false", "positions belong to checkpoints"},
-	"enable.partition.eof":          {"true", "by it a partition whose last offsets have no records is at its end"},
-	"group.instance.id":             {"", "partitions are assigned by the job, and nobody is a member of the group"},
-	"group.protocol":                {"", "partitions are assigned by the job, and nobody is a member of the group"},
-	"group.remote.assignor":         {"", "partitions are assigned by the job, and nobody is a member of the group"},
-	"partition.assignment.strategy": {"", "partitions are assigned by the job, and nobody is a member of the group"},
-	"allow.auto.create.topics":      {"false", "a source makes no topics"},
+	"enable.partition.eof":          {"true", "the source needs it to detect the end of a partition whose last offsets have no records"},
+	"group.instance.id":             {"", "the job assigns partitions itself, and never joins the group"},
+	"group.protocol":                {"", "the job assigns partitions itself, and never joins the group"},
+	"group.remote.assignor":         {"", "the job assigns partitions itself, and never joins the group"},
+	"partition.assignment.strategy": {"", "the job assigns partitions itself, and never joins the group"},
+	"allow.auto.create.topics":      {"false", "a source never creates topics"},
 }
 
 // checkProperties rejects properties that would not have their documented effect.

@@ -29,12 +29,12 @@ func (s *Sink) publishedSpec() (sink.Spec, error) {
 		if len(secrets) > 1 {
 			what = strings.Join(secrets, ", ") + " are secrets"
 		}
-		return sink.Spec{}, fmt.Errorf("%w: %s in clear, and with the guarantee exactly-once the properties are in the job's specification, which is in the replicated log; "+
-			"name where the hosts find it: ${env:HOLDFAST_SECRET_NAME} is a variable of holdfastd, ${file:PATH} a file below its sink.secrets.directory", sink.ErrPermanent, what)
+		return sink.Spec{}, fmt.Errorf("%w: %s in clear text, but the properties of an exactly-once sink are stored with the job in the replicated log; "+
+			"refer to a secret of the nodes instead: ${env:HOLDFAST_SECRET_NAME} is a variable of holdfastd, ${file:PATH} a file below its sink.secrets.directory", sink.ErrPermanent, what)
 	}
 	if s.token != nil {
-		return sink.Spec{}, fmt.Errorf("%w: with the guarantee exactly-once the nodes write, which cannot call the program for a token; "+
-			"say where they get one: sasl.oauthbearer.token.endpoint.url, sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret", sink.ErrPermanent)
+		return sink.Spec{}, fmt.Errorf("%w: the nodes write an exactly-once sink, and cannot call the program for a token; "+
+			"set sasl.oauthbearer.token.endpoint.url, sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret", sink.ErrPermanent)
 	}
 	if topic, again := twice(s.topics); again {
 		return sink.Spec{}, fmt.Errorf("%w: the topic %q is declared twice; name it once", sink.ErrPermanent, topic)

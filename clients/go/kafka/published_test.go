@@ -44,8 +44,8 @@ func TestPublished_NoSecretInTheLog(t *testing.T) {
 		"sasl.oauthbearer.client.secret", "sasl.jaas.config",
 	} {
 		_, err := once(Properties{name: "hunter2"}).Spec()
-		want := name + " is a secret in clear, and with the guarantee exactly-once the properties are in the job's specification, which is in the replicated log; " +
-			"name where the hosts find it: ${env:HOLDFAST_SECRET_NAME} is a variable of holdfastd, ${file:PATH} a file below its sink.secrets.directory"
+		want := name + " is a secret in clear text, but the properties of an exactly-once sink are stored with the job in the replicated log; " +
+			"refer to a secret of the nodes instead: ${env:HOLDFAST_SECRET_NAME} is a variable of holdfastd, ${file:PATH} a file below its sink.secrets.directory"
 		if !errors.Is(err, sink.ErrPermanent) || !strings.HasSuffix(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -61,7 +61,7 @@ func TestPublished_SecretsAreToldTogether(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 	_, err := once(Properties{"ssl.truststore.password": "hunter2", "sasl.password": "hunter2"}).Spec()
-	if err == nil || !strings.HasSuffix(err.Error(), "ssl.truststore.password cannot be set: only PEM is read, which has no password; write ssl.ca.pem") {
+	if err == nil || !strings.HasSuffix(err.Error(), "ssl.truststore.password cannot be set: only PEM is supported, which has no password; write ssl.ca.pem") {
 		t.Errorf("the error is %v", err)
 	}
 }

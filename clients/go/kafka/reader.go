@@ -196,7 +196,7 @@ func (r *reader) gone(err error) error {
 	if !errors.As(err, &gone) {
 		return err
 	}
-	return fmt.Errorf("%w: topic %q is gone from %s while it is read. If it was deleted, create it again (the job is then SUSPENDED, and `holdfast resume --accept-gap` continues at the first offset); else start a version of the program without it, which continues with the topics that are left",
+	return fmt.Errorf("%w: topic %q disappeared from %s while it was being read. If it was deleted, create it again (the job is then SUSPENDED, and `holdfast resume --accept-gap` continues at the first offset). Otherwise start a version of the program without this topic, which continues with the remaining topics",
 		source.ErrSourceNotFound, gone.topic, r.client.source.properties["bootstrap.servers"])
 }
 
@@ -219,7 +219,7 @@ func (r *reader) commitAll() {
 	for c := range r.commits {
 		err := r.client.cluster.commit(c.splits, c.positions)
 		if err != nil && !failed {
-			r.client.log.Warn("offsets are not committed for display", "error", err)
+			r.client.log.Warn("cannot commit offsets to the consumer group, where they are only for display", "error", err)
 		}
 		failed = err != nil
 	}

@@ -75,7 +75,7 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 		sp.LeaderEpoch = -1
 		switch _, explicit := o.offsets[partitionOf(*sp)]; {
 		case explicit && !inRange:
-			return fmt.Errorf("%w: the starting offset %d of %s[%d] is not there: it has offsets from %d to %d", source.ErrPermanent, offset, sp.Topic, sp.Partition, l.first.offset, l.end.offset)
+			return fmt.Errorf("%w: the starting offset %d of %s[%d] does not exist: the partition has offsets from %d to %d", source.ErrPermanent, offset, sp.Topic, sp.Partition, l.first.offset, l.end.offset)
 		case inRange:
 			sp.StartOffset = offset
 			committed = committed || o.mode == modeCommitted

@@ -93,7 +93,7 @@ func (s *Sink) Open(_ context.Context, options sink.OpenOptions) (sink.Writer, e
 	}
 	if weak := s.weakAcks(); len(weak) > 0 {
 		s.weak.Do(func() {
-			options.Logger.Warn("the sink runs with acks=all: with acks=1 records are lost with the broker that confirmed them, which at-least-once does not allow",
+			options.Logger.Warn("the sink uses acks=all instead of acks=1, because at-least-once must not lose records when the broker that confirmed them fails",
 				"topic", s.topic(), "properties", weak)
 		})
 	}

@@ -306,7 +306,7 @@ func TestSink_AtLeastOnceAsksAllReplicas(t *testing.T) {
 			r.settle(w.Mark())
 			require.NoError(t, w.Close())
 		}
-		if got, told := acks.Load(), strings.Count(log.String(), "runs with acks=all"); got != want || told != map[int32]int{1: 0, -1: 1}[want] {
+		if got, told := acks.Load(), strings.Count(log.String(), "uses acks=all"); got != want || told != map[int32]int{1: 0, -1: 1}[want] {
 			t.Errorf("%s: acks %d, want %d; told %d times", guarantee, got, want, told)
 		}
 	}
@@ -423,8 +423,8 @@ func TestSink_BadInput(t *testing.T) {
 		"acks 0":           {NewSink("t", with("acks", "0")).WithDeliveryGuarantee(sink.AtLeastOnce), "acks is 0, but the guarantee at-least-once needs the broker's acknowledgement; leave it out, or set it to all"},
 		"no reports":       {NewSink("t", with("delivery.report.only.error", "true")), "delivery.report.only.error is true, but the sink needs all delivery reports to know what has been written; leave it out"},
 		"misspelt":         {NewSink("t", with("compresion.type", "lz4")), "compresion.type"},
-		"own tokens":       {NewSink("t", ok).WithDeliveryGuarantee(sink.ExactlyOnce).WithOAuthBearerToken(noToken), "the nodes write, which cannot call the program for a token"},
-		"no such engine":   {NewSink("t", with("engine", "fast")), `engine is "fast" and must be columnar or librdkafka`},
+		"own tokens":       {NewSink("t", ok).WithDeliveryGuarantee(sink.ExactlyOnce).WithOAuthBearerToken(noToken), "the nodes write an exactly-once sink, and cannot call the program for a token"},
+		"no such engine":   {NewSink("t", with("engine", "fast")), `engine is "fast", but must be columnar or librdkafka`},
 		"secret in error":  {NewSink("t", with("sasl.password", "hunter2\x00")), ""},
 	} {
 		_, err := c.sink.Spec()

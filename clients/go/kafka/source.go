@@ -263,7 +263,7 @@ func (s *Source) reset() (OffsetResetStrategy, error) {
 	case "none", "error":
 		return ResetNone, nil
 	default:
-		return "", fmt.Errorf("%w: auto.offset.reset is %q and must be latest, earliest or none", source.ErrPermanent, v)
+		return "", fmt.Errorf("%w: auto.offset.reset is %q, but must be latest, earliest or none", source.ErrPermanent, v)
 	}
 }
 
@@ -285,7 +285,7 @@ func (s *Source) DiscoverSplits(ctx context.Context, options source.DiscoverOpti
 		return splits, err
 	}
 	if options.Restored && s.starting != nil {
-		c.log.Warn("the starting offsets of the source are not used: the job begins from the positions of a checkpoint or savepoint. For others give the source a new uid (docs/kafka.md)",
+		c.log.Warn("the starting offsets of the source are not used: the job begins from the positions of a checkpoint or savepoint. To start elsewhere, give the source a new uid (docs/kafka.md)",
 			"source", s.name())
 	}
 	if options.NewAtFirstOffset {

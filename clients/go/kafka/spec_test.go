@@ -58,8 +58,8 @@ func TestSpec_Engine(t *testing.T) {
 	}{
 		{Properties{"engine": "columnar"}, "", ""},
 		{Properties{"engine": "columnar", "sasl.mechanism": "OAUTHBEARER", "security.protocol": "SASL_SSL"}, "", "sasl.oauthbearer.token.endpoint.url"},
-		{Properties{"engine": "java"}, "", `engine is "java" and must be columnar or librdkafka`},
-		{nil, "java", `HOLDFAST_KAFKA_ENGINE is "java" and must be columnar or librdkafka`},
+		{Properties{"engine": "java"}, "", `engine is "java", but must be columnar or librdkafka`},
+		{nil, "java", `HOLDFAST_KAFKA_ENGINE is "java", but must be columnar or librdkafka`},
 		{Properties{"engine": "columnar"}, "java", ""},
 		{Properties{"statistics.interval.ms": "0"}, "", ""},
 	} {
@@ -96,7 +96,7 @@ func TestEngine_LibrdkafkaIsNotNeeded(t *testing.T) {
 	if engine.Librdkafka != nil {
 		want = 0
 	}
-	for _, text := range []string{"import github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka", "are ignored: queuing.strategy, ssl.cipher.suites"} {
+	for _, text := range []string{"import github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka", "librdkafka properties: queuing.strategy, ssl.cipher.suites"} {
 		if n := logs.count(text); n != want {
 			t.Errorf("%q is logged %d times, want %d:\n%s", text, n, want, logs)
 		}

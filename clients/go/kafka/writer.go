@@ -226,7 +226,7 @@ func (w *writer) watch() {
 	switch {
 	case w.Closed():
 	case age >= w.limits.Timeout:
-		err := fmt.Errorf("there was no answer for %s (message.timeout.ms)", w.limits.Timeout)
+		err := fmt.Errorf("the brokers did not confirm the record within %s (message.timeout.ms)", w.limits.Timeout)
 		if last := w.connects.last(); last != nil {
 			err = fmt.Errorf("%w; the last connection failed: %w", err, last)
 		}

@@ -45,11 +45,11 @@ func (e *OffsetOutOfRangeError) why() string {
 	case GapRetention:
 		return fmt.Sprintf("is gone: the records before offset %d were deleted", e.First)
 	case GapTruncated:
-		return fmt.Sprintf("is gone: the partition has lost what was read from offset %d on, as after an unclean leader election", e.First)
+		return fmt.Sprintf("is gone: the partition has lost records from offset %d on that were already read, as after an unclean leader election", e.First)
 	case GapRecreated:
-		return "is of a topic that was deleted: the present one was created again with the same name"
+		return "belongs to a deleted topic: the current topic was created later with the same name"
 	case GapOtherCluster:
-		return "is of another Kafka cluster"
+		return "belongs to another Kafka cluster"
 	}
 	return fmt.Sprintf("is out of range: the first one available is %d", e.First)
 }

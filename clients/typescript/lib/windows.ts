@@ -65,7 +65,7 @@ function ofCalendar({ calendar, offset = 0, timeZone }: Extract<Windows, { calen
   const months = MONTHS.get(calendar)
   if (!months) throw new TypeError(`calendar must be "week", "month", "quarter" or "year", got ${JSON.stringify(calendar)}`)
   if (offset < 0 || offset >= 28 * DAY) {
-    throw new RangeError(`the offset of a ${calendar} must be from 0 on and less than 28 days, got ${offset} ms`)
+    throw new RangeError(`the offset of a ${calendar} must be at least 0 and less than 28 days, got ${offset} ms`)
   }
   return { months, offsetMs: instant(offset), timeZone }
 }

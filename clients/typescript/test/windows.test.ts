@@ -26,7 +26,7 @@ test("the test helper has the windows of all clients", async () => {
 })
 
 test("calendar windows that cannot be are refused", () => {
-  assert.throws(() => words().window({ calendar: "month", offset: -1 }).count(), /from 0 on and less than 28 days/)
+  assert.throws(() => words().window({ calendar: "month", offset: -1 }).count(), /at least 0 and less than 28 days/)
   assert.throws(
     () =>
       words()

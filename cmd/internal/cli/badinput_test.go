@@ -139,7 +139,7 @@ func TestMain_BadInput(t *testing.T) {
 		{"completion csh", exit.Usage, "holdfast: SHELL must be bash, zsh or fish, got \"csh\"; see `holdfast completion --help`\n"},
 		{"context use nowhere", exit.NotFound, "holdfast: there is no context \"nowhere\"; `holdfast context list` shows them\n"},
 		{"version extra", exit.Usage, "holdfast: `holdfast version` takes no arguments; see `holdfast version --help`\n"},
-		{"--address nope list", exit.Usage, "holdfast: the address \"nope\" has no port; host:port is needed; see `holdfast list --help`\n"},
+		{"--address nope list", exit.Usage, "holdfast: the address \"nope\" has no port; write it as host:port; see `holdfast list --help`\n"},
 		{"--address 127.0.0.1:99999 list", exit.Usage, "holdfast: the address \"127.0.0.1:99999\" must be host:port with a port from 1 to 65535; see `holdfast list --help`\n"},
 		{"--timeout abc list", exit.Usage, "holdfast: --timeout must be a duration such as 500ms, 30s or 5m, got \"abc\"; see `holdfast list --help`\n"},
 	} {

@@ -29,7 +29,7 @@ func TestConfigCheck_ListsEveryProblem(t *testing.T) {
 	name := configFile(t, "nam: x\nsession-timeout: 1\nsession-timeout: 5 s\n")
 	code, stdout, stderr := runConfig("check", name)
 	want := name + ":1: nam: there is no such key; did you mean name?\n" +
-		name + ":3: session-timeout: it is there twice; the first is in line 2\n" +
+		name + ":3: session-timeout: the key is set twice; the first occurrence is in line 2\n" +
 		name + ":2: session-timeout: session-timeout of 1 ms is less than twice heartbeat-interval of 3 s\n"
 	if code != exit.Failure || stdout != want || stderr != "holdfast: the configuration has 3 problems\n" {
 		t.Errorf("%d\n%s%s", code, stdout, stderr)
@@ -37,7 +37,7 @@ func TestConfigCheck_ListsEveryProblem(t *testing.T) {
 	code, stdout, _ = runConfig("check", name, "-o", "json")
 	var v checkView
 	if err := json.Unmarshal([]byte(stdout), &v); err != nil || code != exit.Failure || v.Valid || len(v.Problems) != 3 ||
-		v.Problems[1] != (problemView{"file", name, 3, "session-timeout", "it is there twice; the first is in line 2"}) {
+		v.Problems[1] != (problemView{"file", name, 3, "session-timeout", "the key is set twice; the first occurrence is in line 2"}) {
 		t.Errorf("%d, %v\n%s", code, err, stdout)
 	}
 }

@@ -64,7 +64,7 @@ func Split(list string) ([]string, error) {
 			continue
 		}
 		if !strings.Contains(a, ":") {
-			return nil, exit.Errorf(exit.Usage, "the address %q has no port; host:port is needed", a)
+			return nil, exit.Errorf(exit.Usage, "the address %q has no port; write it as host:port", a)
 		}
 		if n, err := strconv.ParseUint(a[strings.LastIndex(a, ":")+1:], 10, 16); err != nil || n == 0 {
 			return nil, exit.Errorf(exit.Usage, "the address %q must be host:port with a port from 1 to 65535", a)

@@ -1,4 +1,4 @@
-// Package flags makes command line flags of the keys of a node.
+// Package flags creates command-line flags for the keys of a node.
 package flags
 
 import (
@@ -16,7 +16,7 @@ type Set struct {
 	values []*value
 }
 
-// Group is flags under a common title.
+// Group holds the flags under one title.
 type Group struct {
 	Title string
 	Flags *pflag.FlagSet
@@ -40,7 +40,7 @@ func Register(fs *pflag.FlagSet) *Set {
 	return s
 }
 
-// group finds the flags of a title, the newest group or one that begins here.
+// group returns the flags with a title: either the newest group, or a new one.
 func (s *Set) group(title string) *pflag.FlagSet {
 	if n := len(s.Groups); n > 0 && s.Groups[n-1].Title == title {
 		return s.Groups[n-1].Flags
@@ -79,8 +79,7 @@ func usage(k *config.Key) string {
 	return text
 }
 
-// value implements pflag.Value. It only takes the text: everything that is wrong
-// with a configuration is told at once, by config.Load.
+// value implements pflag.Value. It only stores the text, so that config.Load can report all problems of a configuration at once.
 type value struct {
 	key   *config.Key
 	text  string

@@ -17,7 +17,7 @@ func (t *Timing) NoticeClockStamp(at int64) {
 		return
 	}
 	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("a processing-time timer has emitted a value with the clock's time, %s. Windows and joins after it "+
-		"take that for the value's event time, not the time of any record. Use an event-time timer instead", slot.ShownTime(at)))
+		"treat that as the value's event time, not the time of any record. Use an event-time timer instead", slot.ShownTime(at)))
 }
 
 // feedsEventTime reports whether the output of an operator can reach a window or a join that goes by event time.

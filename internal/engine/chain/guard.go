@@ -53,7 +53,7 @@ type Mark struct {
 type Try func() (failed *slot.RecordError, err error)
 
 // ErrEndedAttempts is the failure of a record that, according to the cluster, has ended several attempts in a row.
-var ErrEndedAttempts = errors.New("attempt after attempt ended with this record: its process died, or it took longer than a checkpoint may")
+var ErrEndedAttempts = errors.New("this record has ended several attempts in a row: the process died, or the record took longer than the checkpoint timeout")
 
 func newGuard(t *Task, p policies, job string, log *slog.Logger) *Guard {
 	return &Guard{task: t, policies: p, job: job, log: log, failed: map[int]*slot.RecordError{}}
@@ -318,7 +318,7 @@ func (g *Guard) SetAside(failed *slot.RecordError) error {
 	}
 	if what, key := g.Tally.failed(time.Now(), g.policies.settings); what != "" {
 		return g.end(slot.TooManyFailed(failed, fmt.Sprintf("%s, which is more than execution.record-errors.%s allows; the last one: %s. "+
-			"If something that they need is away, bring it back; if they are to be passed over, raise that bound; then start the program again or run `holdfast resume %s`",
+			"If a service that they need is down, restore it. To skip them, raise that limit. Then start the program again or run `holdfast resume %s`",
 			what, key, failed, g.job)))
 	}
 	what, count := "skipped a record that failed", countSkipped

@@ -21,10 +21,10 @@ func (op *Operator) CountLate(to string) {
 		return
 	}
 	t := op.Task
-	why := fmt.Sprintf("came after everything that it belongs to was closed: its time is %s, and the watermark is %s", slot.ShownTime(t.Timestamp()), slot.ShownTime(op.Time.Watermark))
+	why := fmt.Sprintf("arrived after everything that it belongs to was closed: its time is %s, and the watermark is %s", slot.ShownTime(t.Timestamp()), slot.ShownTime(op.Time.Watermark))
 	remedy := "To keep such records, raise the out-of-orderness of the source or allow lateness"
 	if op.Runtime.EndedBefore(op.UID, t.Timestamp()) {
-		remedy = "An earlier run has given up that time: to include the record, run the job over all input with `holdfast run --fresh`"
+		remedy = "An earlier run has already discarded the state for that time: to include the record, run the job over all input with `holdfast run --fresh`"
 	}
 	if label := t.Label(); label.IsRevision() {
 		why, remedy = "is the revision of an earlier result that cannot be withdrawn any more, and would be counted twice", revisionRemedy(op, label)
@@ -37,7 +37,7 @@ func revisionRemedy(op *Operator, label *slot.Label) string {
 	case !op.Runtime.Withdraws():
 		return "Results are withdrawn once the client and all nodes have release 0.3.0"
 	case label.Stamp != nil:
-		return "The earlier result was taken for final, because its source was silent for longer than pipeline.max-idle-lag or the state was near a limit"
+		return "The earlier result was treated as final, because its source was silent for longer than pipeline.max-idle-lag or the state was near a limit"
 	}
 	return "If it has passed a keyed function, an asynchronous call or a topic, put final() before that"
 }

@@ -62,7 +62,7 @@ func (p *Placement) compare(r source.Record) error {
 	if at == r.Partition {
 		return nil
 	}
-	return p.spread("the key %q is in partition %d of the topic %q, but %s, which placed the earlier keys, puts it into %d: the topic has got more partitions, or a producer uses a different partitioner",
+	return p.spread("the key %q is in partition %d of the topic %q, but %s, which placed the earlier keys, puts it into %d: the topic has gained partitions, or a producer uses a different partitioner",
 		r.Key, r.Partition, r.Topic, p.by.Name, at)
 }
 
@@ -101,7 +101,7 @@ func (p *Placement) settle(topic string) error {
 		case first < 0:
 			first = i
 		default:
-			return p.spread("producers of the topic %q have different partitioners: the key %q is where %s puts it, and the key %q where %s does",
+			return p.spread("producers of the topic %q have different partitioners: the key %q was placed by %s, but the key %q by %s",
 				topic, p.only[first], p.hashes[first].Name, key, p.hashes[i].Name)
 		}
 	}

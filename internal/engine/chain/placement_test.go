@@ -90,12 +90,12 @@ func TestPlacement_FindsKeysInSeveralPartitions(t *testing.T) {
 			`records with the key "k3" are in the partitions 1 and 0 of the topic "t"`},
 		{"two hashes, in a subtask with half of the partitions", 4, 2, func(p placed) error {
 			return errors.Join(p.some("k", 20, byFNV, 4), p.some("x", 40, byCRC32, 4))
-		}, "where FNV puts it, and the key"},
+		}, "was placed by FNV, but the key"},
 		{"another producer later", 4, 2, func(p placed) error {
 			return errors.Join(p.some("k", 100, byFNV, 4), p.some("x", 10, byCRC32, 4))
 		}, "or a producer uses a different partitioner"},
 		{"more partitions", 3, 3, func(p placed) error { return errors.Join(p.some("k", 100, byFNV, 3), p.some("x", 100, byFNV, 4)) },
-			"the topic has got more partitions"},
+			"the topic has gained partitions"},
 	} {
 		err := c.records(newPlaced(c.partitions, c.mine))
 		if !errors.Is(err, slot.ErrKeySpread) || !strings.Contains(err.Error(), c.want) {

@@ -40,7 +40,7 @@ type Timing struct {
 
 var (
 	errNoTimerService = errors.New("a function must get its TimerService in Open before it can set timers")
-	errNoSecondInput  = errors.New("a record has waited for a timer at a second keyed input, which the function no longer has")
+	errNoSecondInput  = errors.New("a stored record waits for a timer on a second keyed input, but the function does not have that input any more")
 )
 
 // keepTime sets up the watermark and the timers of an operator, if its function has asked for them. call handles a timer, and is

@@ -29,7 +29,7 @@ func (w Watermarks) check() error {
 	for _, d := range []struct {
 		what string
 		d    time.Duration
-	}{{"the out-of-orderness", w.OutOfOrderness}, {"the idleness", w.Idle}, {"the time until it is quiet", w.Quiet}, {"the drift", w.Drift}} {
+	}{{"the out-of-orderness", w.OutOfOrderness}, {"the idleness", w.Idle}, {"the quiet time", w.Quiet}, {"the drift", w.Drift}} {
 		if d.d < 0 || d.d != Never && d.d%time.Millisecond != 0 {
 			errs = append(errs, fmt.Errorf("%s must be a whole number of milliseconds and not negative, got %s", d.what, d.d))
 		}

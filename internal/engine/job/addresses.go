@@ -75,7 +75,7 @@ func checkAddress(address string) error {
 		return nil
 	}
 	if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
-		return fmt.Errorf("the address %q has no port; host:port is needed", address)
+		return fmt.Errorf("the address %q has no port; write it as host:port", address)
 	}
 	return nil
 }

@@ -168,7 +168,7 @@ func (s *generations) ask(ctx context.Context) (*holdfastv1.AttachResponse, erro
 		case ctx.Err() != nil:
 			return nil, s.stop(ctx)
 		case status.Code(err) == codes.Unimplemented:
-			return &holdfastv1.AttachResponse{WaitsFor: "the cluster is of a release in which all functions of a job are in one program; upgrade its nodes"}, nil
+			return &holdfastv1.AttachResponse{WaitsFor: "the cluster runs a release that cannot attach functions from another program; upgrade its nodes"}, nil
 		case !mayTryAgain(err):
 			f := slot.NewFatal(err)
 			return nil, refusedError("attach to", s.a.Job, f)

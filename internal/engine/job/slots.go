@@ -63,7 +63,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 		wg.Go(func() {
 			ended, err := slot.New(cfg).Run(ctx)
 			for errors.Is(err, slot.ErrStuck) {
-				e.Log.Error("another slot takes the place of one whose user code does not return")
+				e.Log.Error("user code does not return, so a new slot replaces its slot")
 				ended, err = slot.New(cfg).Run(ctx)
 			}
 			results[i] = slotResult(ended, err)

@@ -71,7 +71,7 @@ func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
 	each(spec, func(name string, older []*holdfastv1.MigratedType) {
 		if len(older) > 0 && !known[name] {
 			err = &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-				Message: "the node is of an earlier release, which does not know migrations of state; upgrade all nodes first"}
+				Message: "the node runs an earlier release, which does not support state migrations; upgrade all nodes first"}
 		}
 	})
 	return err
@@ -83,7 +83,7 @@ func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
 		return nil
 	}
 	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		Message: "the node is of an earlier release, which does not know strict time; upgrade all nodes first"}
+		Message: "the node runs an earlier release, which does not support strict time; upgrade all nodes first"}
 }
 
 // checkWithdrawals refuses a cluster that has left withdrawals out of a job that asks for final results.
@@ -93,5 +93,5 @@ func (e *Environment) checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {
 		return nil
 	}
 	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		Message: "the cluster has nodes of an earlier release, which does not know final(); upgrade all nodes first"}
+		Message: "the cluster has nodes of an earlier release, which does not support final(); upgrade all nodes first"}
 }

@@ -116,5 +116,5 @@ func keyText(key reflect.Value) (string, error) {
 	case key.CanUint():
 		return fmt.Sprint(key.Uint()), nil
 	}
-	return "", fmt.Errorf("a row has no form for a map with keys of the type %s", key.Type())
+	return "", fmt.Errorf("a row cannot contain a map with keys of the type %s", key.Type())
 }

@@ -17,7 +17,7 @@ const maxErrorText = 8 << 10
 // Errors that end an attempt without being failures.
 var (
 	// errOver means that the attempt was taken away, and must stop at once.
-	errOver = errors.New("the attempt is over")
+	errOver = errors.New("the attempt has ended")
 	// errFinished means that the bounded source has ended, and everything is acknowledged.
 	errFinished = errors.New("the attempt is finished")
 	// errDrain ends an attempt because its process is shutting down.

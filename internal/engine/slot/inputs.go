@@ -92,7 +92,7 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 		if n := len(m.GetBatch().GetKeyLengths()); n > 0 {
 			edge, known := index[m.GetEdgeId()]
 			if !known {
-				b.Err = fmt.Errorf("the host sent records of the edge %d, which the subtask does not have", m.GetEdgeId())
+				b.Err = fmt.Errorf("the host sent records on the edge %d, which is not an input of this subtask", m.GetEdgeId())
 			} else {
 				b.origins, b.Err = room.fill(&b.Batch, m.GetBatch(), edge)
 			}

@@ -45,7 +45,7 @@ func (rt *Runtime) SinkOutput(operatorUID string, topics []string) (*SinkOutput,
 	sinks := rt.a.assign.GetSinks()
 	i := slices.IndexFunc(sinks, func(s *holdfastv1.SinkId) bool { return s.GetOperatorUid() == operatorUID })
 	if i < 0 {
-		return nil, fmt.Errorf("the job has no sink %q of the guarantee exactly-once; was it declared when the job was submitted?", operatorUID)
+		return nil, fmt.Errorf("the job has no exactly-once sink %q; was it declared when the job was submitted?", operatorUID)
 	}
 	return rt.publish(&SinkOutput{name: fmt.Sprintf("sink %q", operatorUID), topics: topics, output: &holdfastv1.SinkOutput{SinkId: sinks[i].GetId()}}), nil
 }

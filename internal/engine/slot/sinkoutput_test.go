@@ -200,7 +200,7 @@ func TestRule12_1_ASinkThatTheJobDoesNotHave(t *testing.T) {
 	r := newRigWith(t, nil, func(x *rig) { x.put = putKey })
 	s := r.host.AcceptWelcome()
 	s.Assign(testAssign())
-	if f := s.Failed(); !strings.Contains(f.GetError().GetMessage(), `the job has no sink "sink" of the guarantee exactly-once`) {
+	if f := s.Failed(); !strings.Contains(f.GetError().GetMessage(), `the job has no exactly-once sink "sink"`) {
 		t.Errorf("Failed is %v", f)
 	}
 }

@@ -293,7 +293,7 @@ func (s *Slot) refuseResume(gen uint64, r *holdfastv1.Resume) {
 	s.session.release(r.GetAttempt())
 	f := &holdfastv1.Failed{
 		FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL,
-		Error:        newError(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "the attempt had ended when its resume came", nil),
+		Error:        newError(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "the attempt had already ended when the host resumed it", nil),
 	}
 	if s.lastFailed != nil && s.lastFailed.attempt == r.GetAttempt() {
 		f = s.lastFailed.message

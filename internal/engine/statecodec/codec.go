@@ -29,7 +29,7 @@ type Codec[T any] struct {
 	Decode  func(b []byte) (T, error)
 }
 
-var errSize = errors.New("the stored bytes do not have the size of the type")
+var errSize = errors.New("the size of the stored value does not match its type")
 
 // New returns the codec for T. Types other than scalars and proto messages are encoded as JSON.
 func New[T any]() (Codec[T], error) {

@@ -221,7 +221,7 @@ func TestVersioned_MigratesOlderValues(t *testing.T) {
 	for stored, want := range map[string]string{
 		"\x01\x00\x00\x00":  "migrate from version 1: no page",
 		"\x03\x00\x00\x00x": "the stored value has version 3 of its type, but there is no migration from that version",
-		"\x01":              "where the version of a type should be",
+		"\x01":              "expected a type version",
 	} {
 		if _, err := c.Decode([]byte(stored)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", stored, err, want)

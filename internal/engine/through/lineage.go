@@ -38,7 +38,7 @@ func newOrigin(job string, after uint64) []byte {
 // setAfter changes the checkpoint of an origin.
 func setAfter(b []byte, checkpoint uint64) { binary.BigEndian.PutUint64(b[1+jobSize:], checkpoint) }
 
-var errForeign = errors.New("something else has written it to the topic: give Through a topic of its own")
+var errForeign = errors.New("another producer has written this record to the topic: give Through a topic of its own")
 
 // lineage knows the jobs whose records belong to this job. A job that starts from another job's snapshot reads that job's records up
 // to the snapshot's cut, and emits the later ones itself.

@@ -84,7 +84,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		return j.joinAtOnce(timed[L]{at, n, v}, out)
 	}
 	// The row for the value's time may be in the same backlog, so the value waits until the watermark or data time advances.
-	j.op.NoticeBehindWatermark("results are not taken back if the row of their time comes later")
+	j.op.NoticeBehindWatermark("results are not withdrawn if the table row for their time arrives later")
 	return errors.Join(j.time.Set(slot.DataTime, at, true), j.time.Named(joinTimers+strconv.FormatInt(at, 10)).RegisterEventTimeTimer(Later(reached, 1)))
 }
 
@@ -135,7 +135,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) noticeLateRow(at int64) {
 	if j.op.Runtime.Noticed(j.op.UID, kind) {
 		return
 	}
-	j.op.Runtime.Notice(j.op.UID, kind, fmt.Sprintf("a row of %s came after the values up to %s had been joined for good. Those of its key since then "+
+	j.op.Runtime.Notice(j.op.UID, kind, fmt.Sprintf("a row of %s arrived after the results for values up to %s had become final. The values of its key since the row's time "+
 		"were joined without it, and are not revised. To wait for such rows, raise the out-of-orderness of the table's source",
 		slot.ShownTime(at), slot.ShownTime(j.time.DataTime())))
 }

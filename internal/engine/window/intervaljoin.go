@@ -123,7 +123,7 @@ func (j *intervalJoin[K, L, R, OUT]) admit(span int64) (a arrival, err error) {
 	}
 	a.Late = a.Late || !inTime
 	if !a.Late && j.alone != nil && !j.strict && max(a.at, a.at+span) <= j.time.CurrentWatermark() {
-		j.op.NoticeBehindWatermark("left values that were emitted without a partner are not taken back")
+		j.op.NoticeBehindWatermark("left values that were emitted without a partner are not withdrawn")
 	}
 	return a, j.takeBack(a.Replaced)
 }

@@ -30,7 +30,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 		return nil
 	}
 	if op != statevalue.OpPut && op != statevalue.OpDelete && op != r.Op {
-		return fmt.Errorf("the state does not have the operation %d", op)
+		return fmt.Errorf("the state does not support the operation %d", op)
 	}
 	if _, err := r.State.CheckOperand(op, operand); err != nil {
 		return err

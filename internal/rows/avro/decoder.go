@@ -19,7 +19,7 @@ type decode func(dst []byte) ([]byte, error)
 
 type decoder struct {
 	in      []byte
-	short   bool // the input has ended too early; reads give zero since
+	short   bool // the input ended too early, and all later reads return zero
 	depth   int
 	skipped int // bytes of JSON that the reader has no field for
 	checker rows.Checker
@@ -29,8 +29,8 @@ type decoder struct {
 	connect  ConnectTypes
 }
 
-// Decoder returns a function from payloads of the schema to rows. If reader is not nil, the rows follow that schema,
-// by Avro's rules of resolution. A value that cannot be resolved is a *rows.Mismatch.
+// Decoder returns a function that converts payloads of the schema to rows. If reader is not nil, the rows follow that schema, by
+// Avro's rules of resolution. A value that cannot be resolved is a *rows.Mismatch.
 func (s *Schema) Decoder(reader *Schema) rows.Transcoder { return s.ConnectDecoder(reader, nil) }
 
 // ConnectDecoder is like Decoder, but also converts the types of Kafka Connect for which connect has a conversion.
@@ -104,7 +104,7 @@ var promotions = map[string][]string{
 	"int": {"long", "float", "double"}, "long": {"float", "double"}, "float": {"double"}, "string": {"bytes"}, "bytes": {"string"},
 }
 
-// readableAs reports whether a value that was written as n can be read as r, by their outermost level.
+// readableAs reports whether a value that was written as n can be read as r, judging by their outermost level only.
 func (n *node) readableAs(r *node) bool {
 	if n.Type != r.Type {
 		return slices.Contains(promotions[n.Type], r.Type)
@@ -142,7 +142,7 @@ func (d *decoder) compile(w, r *node) decode {
 	return d.converted(w, d.scalar(w, r))
 }
 
-// choice reads an index, and continues with that function.
+// choice returns a decoder that reads an index, and continues with the option at that index.
 func (d *decoder) choice(options []decode) decode {
 	return func(dst []byte) ([]byte, error) {
 		if i := d.long(); uint64(i) < uint64(len(options)) {
@@ -192,7 +192,7 @@ type field struct {
 }
 
 func (d *decoder) record(w, r *node) decode {
-	if compiled := d.records[[2]*node{w, r}]; compiled != nil { // may still be in the making
+	if compiled := d.records[[2]*node{w, r}]; compiled != nil { // it may still be under construction
 		return func(dst []byte) ([]byte, error) { return (*compiled)(dst) }
 	}
 	compiled := new(decode)
@@ -241,7 +241,7 @@ func (d *decoder) skip(w *node) decode {
 func (d *decoder) defaultOf(record *node, i int) decode {
 	encoded, ok := d.defaults.of(record, i)
 	if !ok {
-		return failing(rows.Mismatched("the message lacks it; give it a default in registry.schema"))
+		return failing(rows.Mismatched("the message lacks this field; give it a default in registry.schema"))
 	}
 	value := d.compile(record.children[i], record.children[i])
 	return func(dst []byte) ([]byte, error) {

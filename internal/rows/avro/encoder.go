@@ -20,7 +20,7 @@ type encoder struct {
 	defaults defaults
 }
 
-// Encoder returns a function from rows to payloads of the schema. An absent field takes its default.
+// Encoder returns a function that converts rows to payloads of the schema. An absent field takes its default.
 func (s *Schema) Encoder(c *rows.Converter) rows.Transcoder {
 	e := &encoder{Converter: c, records: map[*node]*encode{}}
 	if s.root.Type == "record" {
@@ -123,7 +123,7 @@ func (e *encoder) union(n *node) encode {
 	}
 }
 
-// onlyBranchFor returns the index of the only branch of a union that has the form of a value without a tag, or else -1.
+// onlyBranchFor returns the index of the only branch of a union that an untagged value could belong to, or else -1.
 func onlyBranchFor(v rows.Value, branches []*node) int {
 	var fits func(*node) bool
 	isInteger := func(n *node) bool { return (n.Type == "int" || n.Type == "long") && n.LogicalType == "" }
@@ -152,7 +152,7 @@ func onlyBranchFor(v rows.Value, branches []*node) int {
 }
 
 func (e *encoder) record(n *node) encode {
-	if compiled := e.records[n]; compiled != nil { // may still be in the making
+	if compiled := e.records[n]; compiled != nil { // it may still be under construction
 		return func(dst []byte, v rows.Value) ([]byte, error) { return (*compiled)(dst, v) }
 	}
 	e.records[n] = new(encode)

@@ -19,7 +19,7 @@ type Schema struct{ root *node }
 type node struct {
 	*avro.SchemaNode
 	name     string  // the full name, or else the type
-	children []*node // the types of fields or branches, or the one of items or values
+	children []*node // the types of the fields, branches, items or values
 }
 
 // Parse parses a schema.

@@ -13,7 +13,8 @@ import (
 type emptyRows struct {
 	needsValue bool // a column cannot be null
 	mayPad     bool // lines end in CR or CRLF, as those of spreadsheets do
-	// measured says that the end of the current run of empty rows is known, and padding that it is the end of the file.
+	// measured is set once the end of the current run of empty rows is known. padding is set if that run reaches the end of the
+	// file.
 	measured, padding bool
 	skipped           int
 }
@@ -26,8 +27,8 @@ func (r *reader) learnEmptyRows(head []byte, eventTime string) {
 	})
 }
 
-// takeEmpty handles the empty record of n bytes that has just been split, and reports whether it gave r.row. It may instead read ahead,
-// and leave the record to be split again.
+// takeEmpty handles the empty record of n bytes that has just been split, and reports whether it has produced r.row. It may instead
+// read ahead, and leave the record to be split again.
 func (r *reader) takeEmpty(n int) (isRow bool, err error) {
 	e := &r.empty
 	if len(r.fields) < min(r.width, 2) || len(r.fields) == 0 { // a comment, or an empty line among several columns

@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// numberStyle is a column's decimal separator, 0 if it is unknown, and how certain that is.
+// numberStyle holds a column's decimal separator, or 0 if that is unknown, and how certain the separator is.
 type numberStyle struct {
 	separator byte
 	certainty int
 }
 
 const (
-	assumed  = iota // nothing speaks against the point: 1.234 has a fraction, but 1,234 is ambiguous
-	observed        // other values of the column show it
-	declared        // by decimal-separator: the other one is never accepted
+	assumed  = iota // no evidence against the point: 1.234 has a fraction, but 1,234 is ambiguous
+	observed        // other values of the column show the separator
+	declared        // set by decimal-separator, so the other one is never accepted
 )
 
 var (

@@ -13,7 +13,7 @@ const quoteRemedy = "if quotes are ordinary text, set csv.disable-quote-characte
 
 var errAmbiguousQuotes = rows.Reject("quotes enclose several lines, each of which could be a row; %s, and otherwise to false", quoteRemedy)
 
-// quoting is what one record shows about the quotes of its file.
+// quoting is the evidence that one record gives about the use of quotes in its file.
 type quoting int
 
 const (
@@ -51,7 +51,7 @@ func (r *reader) learnQuoting(header, body []byte, eof bool) {
 	r.noQuotes, r.doubtsQuotes = hasStray, !hasStray
 }
 
-// quotingOf judges the first record of the text, for which split has just returned n and err.
+// quotingOf classifies the first record of the text, for which split has just returned n and err.
 func (r *reader) quotingOf(text []byte, eof bool, n int, err error) quoting {
 	length, next := textfile.FirstLine(text, eof)
 	line := text[:length]

@@ -20,7 +20,7 @@ type reader struct {
 	*textfile.Input
 	*splitter
 	format       *Format
-	header       []byte // its line, if it has several names
+	header       []byte // the header line, if it has several names
 	named, width int    // fields up to the last one with a name, and all fields
 	columns      []column
 	converter    *rows.Converter
@@ -37,7 +37,7 @@ type column struct {
 	index     int
 	label     []byte
 	normalize rows.Normalizer
-	// The spellings, as the values show them.
+	// The spellings of numbers and dates, inferred from the values.
 	numbers   numberStyle
 	dateOrder string
 }
@@ -187,7 +187,8 @@ func (r *reader) chooseColumns(names []string) error {
 	return err
 }
 
-// unused returns a name for a column, which is a_1 for the second one named a, as in DuckDB. taken counts the uses of each name.
+// unused returns a unique name for a column. As in DuckDB, the second column named a becomes a_1. taken counts the uses of each
+// name.
 func unused(name string, taken map[string]int) string {
 	for taken[name]++; taken[name] > 1; taken[name]++ {
 		name = fmt.Sprint(name, "_", taken[name]-1)
@@ -195,7 +196,7 @@ func unused(name string, taken map[string]int) string {
 	return name
 }
 
-// learnSpellings lets the values that can be read in only one way decide how the others of their column are read.
+// learnSpellings infers each column's spelling from its unambiguous values, and applies it to the ambiguous ones.
 func (r *reader) learnSpellings(records []record) {
 	found := make([]evidence, len(r.columns))
 	for i := range r.columns {

@@ -13,7 +13,7 @@ import (
 const maxFields = 1 << 16
 
 var (
-	errMore       = errors.New("the record continues after the text")
+	errMore       = errors.New("the record continues beyond the end of the text")
 	errOpenQuote  = rows.Reject("a quote is not closed; %s", quoteRemedy)
 	errLongQuote  = rows.Reject("a quote is not closed within 16 MiB; %s", quoteRemedy)
 	errAfterQuote = rows.Reject("a quote is not closed, or a quote inside a field is not doubled; %s", quoteRemedy)
@@ -76,7 +76,7 @@ func (s *splitter) split(text []byte, eof bool) (n int, err error) {
 	return n, nil
 }
 
-// splitWithoutQuotes is split for one line whose quotes are text.
+// splitWithoutQuotes is like split, for one line whose quotes are ordinary text.
 func (s *splitter) splitWithoutQuotes(text []byte, eof bool) (int, error) {
 	s.noQuotes = true
 	defer func() { s.noQuotes = false }()

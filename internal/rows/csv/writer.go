@@ -23,7 +23,7 @@ type writer struct {
 // NewWriter implements rows.FileFormat. Without declared columns, the file has the fields of its first row.
 func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 	w := &writer{Format: f, converter: f.Converter(), omit: omit}
-	// Readers that find the delimiter by themselves must not take one inside a field.
+	// Quote any field with a character that a reader which detects the delimiter could mistake for one.
 	for _, c := range []byte{f.delimiter(), byte(f.Quote), '\r', '\n', ';', '\t', '|'} {
 		w.needsQuotes[c] = true
 	}
@@ -93,7 +93,8 @@ func (w *writer) appendRow(dst []byte, row rows.Value) ([]byte, error) {
 	return dst, nil
 }
 
-// appendNull avoids an empty line, which many readers skip, where a quoted empty field cannot be taken for a value.
+// appendNull appends a null. It avoids an empty line, which many readers skip, if a quoted empty field cannot be mistaken for a
+// value.
 func (w *writer) appendNull(dst []byte, kind rows.Kind) []byte {
 	mayBeEmpty := kind == rows.String || kind == rows.Bytes || w.Columns == nil
 	if len(w.columns) == 1 && w.Null == "" && !mayBeEmpty {

@@ -19,8 +19,8 @@ type connectSchema struct {
 	Items, Values     *connectSchema
 }
 
-// JSONDecoder returns a function that decodes the messages of Kafka Connect's JsonConverter. If a message has a
-// schema, the result is its payload with the logical types converted, by logical unless they are decimals or times.
+// JSONDecoder returns a function that decodes the messages of Kafka Connect's JsonConverter. If a message has a schema, the result
+// is its payload with its logical types converted. The function logical converts all types except decimals and times.
 func JSONDecoder(logical func(kind, name string, parameters map[string]string) rows.Normalizer) rows.Transcoder {
 	d := &jsonDecoder{logical: logical, schemas: map[string]rows.Normalizer{}}
 	d.wrapper = d.NewBinder([]string{"schema", "payload"})

@@ -17,7 +17,7 @@ type Settings struct {
 	TextForms   bool   `key:"debezium.text-forms" default:"false" doc:"Whether durations, bit strings, and the times of the modes isostring and structured become standard text."`
 }
 
-// Unwrapper makes changes. It is for one goroutine.
+// Unwrapper converts envelopes into changes. It is not safe for concurrent use.
 type Unwrapper struct {
 	settings     Settings
 	converter    rows.Converter
@@ -54,7 +54,7 @@ func placeholders(placeholder string) []string {
 	}
 	bits, _ := bitString("")(nil, rows.Value(binary)) // it is valid base64
 	all = append(all, string(bits))
-	for _, t := range rows.Temporals { // the decoder has taken those integers for times
+	for _, t := range rows.Temporals { // the decoder has interpreted those integers as times
 		times := []byte{'['}
 		for _, b := range raw {
 			times, _ = t.Append(times, int64(b)) // any byte is in range

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// A loss is what Debezium's connector for PostgreSQL does to the values of a type, which only the schema of a message shows.
+// A loss describes how Debezium's connector for PostgreSQL alters the values of a type. Only the schema of a message reveals that.
 type loss struct{ kind, text string }
 
 const useStructured = "to keep them, set the connector's time.precision.mode to structured and the source's debezium.text-forms to true"
@@ -20,7 +20,7 @@ var (
 		"to keep the zeros, set the connector's decimal.handling.mode to string"}
 )
 
-// Logical is [Settings.Logical] for the schemas of the envelopes that u gets. It remembers the types that lose something.
+// Logical is [Settings.Logical] for the schemas of the envelopes that u gets. It remembers the types that lose data.
 func (u *Unwrapper) Logical(kind, name string, parameters map[string]string) rows.Normalizer {
 	var l loss
 	switch strings.TrimPrefix(name, "io.debezium.") {
@@ -53,6 +53,6 @@ func (u *Unwrapper) noticeLosses(source rows.Value) {
 
 // isOf reports whether the field source of an envelope names the connector.
 func isOf(source rows.Value, connector string) bool {
-	name, _ := rows.Field(source, "connector") // an envelope need not have it
+	name, _ := rows.Field(source, "connector") // an envelope need not have this field
 	return string(name.Unquoted()) == connector
 }

@@ -1,4 +1,4 @@
-// Package fileformat makes the format of a file source or sink from its properties.
+// Package fileformat creates the format of a file source or sink from its properties.
 package fileformat
 
 import (
@@ -16,7 +16,7 @@ type Choice struct {
 	Format string `key:"format" required:"true" choices:"json,csv,parquet,text" doc:"The format of the files."`
 }
 
-// parts are an unfilled format, the settings that only its sources or sinks have, and their validation, if any.
+// parts holds an unfilled format, the settings that only its sources or sinks have, and their validation, if any.
 type parts struct {
 	format       rows.FileFormat
 	source, sink side

@@ -47,7 +47,7 @@ func TestParquet_PagesBeyondMemoryGoToTheDisk(t *testing.T) {
 	}
 
 	in.TempDir = filepath.Join(in.TempDir, "missing")
-	if got, _ := readSome(source(t, "parquet"), in, nil, 1); !strings.HasPrefix(got[0], "*fmt.wrapError keep pages") {
+	if got, _ := readSome(source(t, "parquet"), in, nil, 1); !strings.HasPrefix(got[0], "*fmt.wrapError spill Parquet pages") {
 		t.Errorf("got %.100s, want an outage of the disk", got[0])
 	}
 }

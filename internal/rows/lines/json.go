@@ -69,7 +69,7 @@ type jsonReader struct {
 	inArray   bool
 	spellings spellings
 	checker   rows.Checker
-	speller   *speller        // nil if the rows get neither other names nor partition columns before normalize
+	speller   *speller        // nil if rows need neither respelled names nor partition columns
 	normalize rows.Normalizer // nil without columns
 	row       []byte
 }
@@ -216,7 +216,7 @@ func (j *JSON) NewWriter(w io.Writer, omit ...string) (rows.Writer, error) {
 			row = kept
 		}
 		start := len(dst)
-		if dst, err = convert(dst, row); err == nil && hasLineEnd(dst[start:]) { // in valid JSON they are only white space
+		if dst, err = convert(dst, row); err == nil && hasLineEnd(dst[start:]) { // in valid JSON, line ends are only white space
 			dst = dst[:start+len(slices.DeleteFunc(dst[start:], func(c byte) bool { return c == '\n' || c == '\r' }))]
 		}
 		return dst, err

@@ -28,14 +28,14 @@ type speller struct {
 
 	names     map[string]*name
 	nameBytes int
-	start     name // its next is the first name of the last object
+	start     name // start.next is the first name of the last object
 	objects   int  // counts the calls of spell
 
 	lacking    rows.Constants
 	row, value []byte
 }
 
-// name is a name that an object has had.
+// name is a field name that has occurred in an object.
 type name struct {
 	text  string
 	label []byte
@@ -44,7 +44,8 @@ type name struct {
 	within *rows.Type
 	// constant is the index of the constant of this name, or -1.
 	constant int
-	// next has followed this name the last time. seen and taken are the last objects that had this name, and that got it by respelling.
+	// next is the name that last followed this one. seen is the last object that had this name, and taken is the last object that
+	// got it by respelling.
 	next        *name
 	seen, taken int
 }

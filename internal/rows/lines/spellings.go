@@ -30,7 +30,7 @@ func quoteNonFinite(text []byte) []byte {
 type spellings struct {
 	textfile.DateSettings
 	columns    rows.Columns
-	indexes    map[string]int // of columns, by the names in the file
+	indexes    map[string]int // the indexes of columns, by the names in the file
 	dateOrders map[string]string
 	converter  rows.Converter
 }

@@ -48,7 +48,7 @@ func (r *textReader) Next() ([]byte, error) {
 	return r.Result(line, r.row, err)
 }
 
-// NewWriter implements rows.FileFormat. A value that is no string is written as JSON.
+// NewWriter implements rows.FileFormat. A value that is not a string is written as JSON.
 func (t *Text) NewWriter(w io.Writer, _ ...string) (rows.Writer, error) {
 	c := &rows.Converter{}
 	return t.Write.NewWriter(w, c, nil, func(dst []byte, row rows.Value) ([]byte, error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// RegistryIsAway reports whether the error of a format may end by itself.
+// RegistryIsAway reports whether a format's error comes from a registry outage, and so may clear by itself.
 func RegistryIsAway(err error) bool {
 	return err != nil && !errors.As(err, new(*rows.Rejection)) && !errors.As(err, new(*rows.Mismatch)) && !errors.As(err, new(*budget.Excess))
 }

@@ -1,7 +1,7 @@
 // Package messageformat decodes Kafka messages to rows and encodes rows as messages, as a connector's properties say.
 //
-// A *rows.Rejection concerns one message. A *rows.Mismatch needs a person. Any other error means that the registry
-// is away or refuses the login, and the same call should be made again later.
+// A *rows.Rejection concerns one message. A *rows.Mismatch needs a person to change the schema or the settings. Any other error
+// means that the registry is unreachable or refuses the login, and the same call should be made again later.
 package messageformat
 
 import (
@@ -53,7 +53,7 @@ func Split(properties map[string]string) (format, kafka map[string]string) {
 	return format, kafka
 }
 
-// fill sets s, which whole embeds.
+// fill fills the struct whole, which embeds s, from the properties.
 func (s *Settings) fill(properties map[string]string, whole any) error {
 	if err := settings.Pick(properties, s); err != nil {
 		return err

@@ -34,7 +34,7 @@ type schemaCache struct {
 	only    string // the type of schemas, or "" for any
 	reader  *avro.Schema
 	connect avro.ConnectTypes
-	// suffix makes a subject of a topic.
+	// suffix is appended to a topic's name to form its subject.
 	suffix  string
 	entries map[schemaID]*entry
 	size    int
@@ -51,7 +51,7 @@ type entry struct {
 	decode rows.Transcoder
 	// footprint returns the memory that decode takes for a payload, besides the row. It is nil if there is none.
 	footprint func(payload []byte) int64
-	err       error // instead of decode, until expiry
+	err       error // returned instead of decoding, until expiry
 	expiry    time.Time
 }
 
@@ -104,7 +104,7 @@ func (c *schemaCache) fetch(ctx context.Context, key schemaID) (name string, s r
 	}
 	number := binary.BigEndian.Uint32(id[1:])
 	err = registry.ErrNotFound
-	if int32(number) >= 0 { // to a larger id a registry answers as to a wrong URL
+	if int32(number) >= 0 { // a registry answers a larger id as if the URL were wrong
 		s, err = c.client.ByID(ctx, number, key.topic+c.suffix)
 	}
 	return fmt.Sprint(number), s, err

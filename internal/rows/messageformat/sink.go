@@ -37,7 +37,7 @@ type SinkSettings struct {
 	DeadLetters string   `key:"dead-letter.topic" doc:"Where an exactly-once sink keeps the rows that it cannot encode, if the job's action is dead-letter."`
 }
 
-// slot is the keys or the values of one topic.
+// slot holds the schema for the keys or the values of one topic.
 type slot struct {
 	format, subject string
 	schema, message string // if given

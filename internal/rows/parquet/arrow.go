@@ -20,7 +20,7 @@ const (
 	durationKind, durationUnit             = 18, 0
 )
 
-// flatBuffer is a FlatBuffer. A place outside of it reads as zero, which also stands for an absent field.
+// flatBuffer is a FlatBuffer. An offset outside the buffer reads as zero, which also means an absent field.
 type flatBuffer []byte
 
 func (b flatBuffer) number(at, size int) int {
@@ -31,10 +31,10 @@ func (b flatBuffer) number(at, size int) int {
 	return int(int32(binary.LittleEndian.Uint32(n[:])))
 }
 
-// follow returns the place to which the offset at a place leads.
+// follow returns the position that the offset stored at a position points to.
 func (b flatBuffer) follow(at int) int { return at + b.number(at, 4) }
 
-// field returns the place of a table's field, or 0.
+// field returns the position of a table's field, or 0.
 func (b flatBuffer) field(table, i int) int {
 	offsets, entry := table-b.number(table, 4), 4+2*i
 	if entry >= b.number(offsets, 2) || b.number(offsets+entry, 2) == 0 {
@@ -46,8 +46,8 @@ func (b flatBuffer) field(table, i int) int {
 // arrowSchema collects the leaves of an Arrow schema.
 type arrowSchema struct {
 	flatBuffer
-	units  []time.Duration // of each leaf; 0 unless it is a duration
-	visits int             // that remain, because damaged offsets can form circles
+	units  []time.Duration // the unit of each leaf, or 0 unless it is a duration
+	visits int             // remaining visits, because damaged offsets can form cycles
 }
 
 // durationUnits returns the unit of each column that is a duration, and 0 for the others. It returns nil without a schema of Arrow's
@@ -57,7 +57,7 @@ func (f *footer) durationUnits(leaves int) []time.Duration {
 		if entry.Key != arrowSchemaKey {
 			continue
 		}
-		message, _ := base64.StdEncoding.DecodeString(entry.Value) // what is cut off lacks leaves
+		message, _ := base64.StdEncoding.DecodeString(entry.Value) // a truncated schema just lacks leaves
 		s, root := arrowSchema{flatBuffer: message, visits: len(f.Schema)}, 4
 		if bytes.HasPrefix(message, []byte("\xff\xff\xff\xff")) { // since Arrow 0.15, this mark precedes the length
 			root = 8
@@ -70,7 +70,8 @@ func (f *footer) durationUnits(leaves int) []time.Duration {
 	return nil
 }
 
-// addLeaves adds the leaves below the list of fields to which a place leads, and reports whether that list has any field.
+// addLeaves adds the leaves below the list of fields that the offset at a position points to, and reports whether that list has any
+// field.
 func (s *arrowSchema) addLeaves(at, depth int) bool {
 	list := s.follow(at)
 	count := s.number(list, 4)

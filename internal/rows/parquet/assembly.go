@@ -13,9 +13,9 @@ type node struct {
 	element           *format.SchemaElement
 	name              string // in a row
 	children          []*node
-	defined, repeated int           // the levels of an entry in which the node is present, and in which it repeats
+	defined, repeated int           // the node's definition level and repetition level
 	leaf              int           // index among the columns of a row group
-	unit              time.Duration // of a column of durations; else 0
+	unit              time.Duration // the unit of a column of durations, or else 0
 }
 
 func (n *node) repeats() bool { return n.element.RepetitionType.V == format.Repeated }
@@ -75,7 +75,7 @@ func orElse(text string, n *node, columns []*columnReader, present assembler) as
 		}
 		for _, c := range columns {
 			if c.definition >= n.defined {
-				fail("the levels of column %q contradict those beside it", c.element.Name)
+				fail("the levels of column %q contradict the levels of its sibling columns", c.element.Name)
 			}
 			c.advance()
 		}

@@ -21,10 +21,10 @@ type columnReader struct {
 
 	*node
 	reader *reader
-	size   int // of a value; 0 for BYTE_ARRAY
+	size   int // the size of a value, or 0 for BYTE_ARRAY
 
 	codec                    format.CompressionCodec
-	offset, end              int64 // of the bytes after ahead, and of the chunk's end
+	offset, end              int64 // the file offsets of the bytes after ahead, and of the chunk's end
 	ahead                    input
 	buffer, page, scratch    []byte
 	inChunk, inPage          int64 // entries left after the page, and in it
@@ -33,7 +33,7 @@ type columnReader struct {
 	value                    values // must be called once for each entry that has a value
 }
 
-// forget drops all that refers to the pages of the row group.
+// forget drops all references to the pages of the row group.
 func (c *columnReader) forget() {
 	*c = columnReader{node: c.node, reader: c.reader, size: c.size, row: -1}
 }
@@ -74,7 +74,7 @@ func (c *columnReader) skipTo(row int64) {
 	for entries := 0; c.row < row; entries++ {
 		if c.repetition == 0 {
 			entries = 0
-		} else if entries > rows.MaxRecord { // a few bytes can stand for billions
+		} else if entries > rows.MaxRecord { // a few bytes can encode billions of entries
 			fail("a row has more than %d values in column %q", rows.MaxRecord, c.element.Name)
 		}
 		if c.definition == c.defined {

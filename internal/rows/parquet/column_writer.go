@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/pack"
 )
 
-// A page ends with the row that reaches one of these.
+// A page ends with the row that reaches one of these limits.
 const (
 	pageBytes   = 128 << 10
 	pageEntries = 20000
@@ -22,7 +22,7 @@ const (
 type columnWriter struct {
 	level
 	physical format.Type
-	size     int  // of a value; 0 for BYTE_ARRAY
+	size     int  // the size of a value, or 0 for BYTE_ARRAY
 	signed   bool // bytes are ordered as a two's complement
 	codec    string
 	chunk

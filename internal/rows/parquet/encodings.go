@@ -7,7 +7,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// The decoders give one value at a time, so a count in a damaged page takes no memory.
+// The decoders return one value at a time, so a huge count in a damaged page allocates no memory.
 
 // bitsAt returns width bits from the given bit of b, lowest first.
 func bitsAt(b []byte, bit, width uint) uint64 {
@@ -116,7 +116,7 @@ func (d deltas) rest() input {
 	return d.in
 }
 
-// values returns the next value as PLAIN stores it, but without a length, and a boolean as one byte.
+// values is a function that returns the next value in the PLAIN encoding, but without a length, and with a boolean as one byte.
 type values func() []byte
 
 var booleans = [2][]byte{{0}, {1}}
@@ -188,7 +188,7 @@ func (c *columnReader) deltaValues(in input) values {
 			value = append(c.scratch[:0], value[:shared]...)
 		}
 		if value = append(value[:shared], rest...); c.size > 0 && len(value) != c.size {
-			fail("a value of a fixed length has another length")
+			fail("a fixed-length value has the wrong length")
 		}
 		return value
 	}

@@ -30,7 +30,7 @@ func (in *input) take(n int) []byte {
 	return taken
 }
 
-// prefixed takes bytes that follow their length.
+// prefixed reads a length, and then that many bytes.
 func (in *input) prefixed() []byte { return in.take(int(binary.LittleEndian.Uint32(in.take(4)))) }
 
 func (in *input) uvarint() uint64 {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// leastHeap is what the pages of a file may take of the heap however full the node is.
+	// leastHeap is the heap memory that the pages of a file may always use, however full the node is.
 	leastHeap = 1 << 20
 	// leastSegment is the smallest temporary file.
 	leastSegment = 8 << 20
@@ -37,7 +37,7 @@ func (m *pageMemory) allocate(n int) []byte {
 	if n > len(m.free) {
 		segment, err := mapTempFile(m.tempDir, max(n, leastSegment))
 		if err != nil {
-			panic(outage{fmt.Errorf("keep pages of Parquet that do not fit into memory on the disk: %w", err)})
+			panic(outage{fmt.Errorf("spill Parquet pages that do not fit into memory to disk: %w", err)})
 		}
 		m.segments, m.free = append(m.segments, segment), segment
 	}
@@ -48,7 +48,7 @@ func (m *pageMemory) allocate(n int) []byte {
 
 func (m *pageMemory) release() {
 	for _, segment := range m.segments {
-		_ = unix.Munmap(segment) // it fails only for what was not mapped
+		_ = unix.Munmap(segment) // it fails only for memory that was not mapped
 	}
 	m.inHeap, m.segments, m.free = 0, nil, nil
 	m.budget.Fit(0, 0)

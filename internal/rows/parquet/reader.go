@@ -24,7 +24,7 @@ type reader struct {
 	next, groupStart, groupEnd, total int64
 
 	row []byte
-	// rowRoom is how large the row may become before more memory is awaited.
+	// rowRoom is how large the row may become before the reader has to wait for more memory.
 	rowRoom int
 	err     error // final
 }
@@ -44,10 +44,10 @@ func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err 
 		r.assemble = object(members)
 	}
 	if r.next > r.total {
-		fail("it ends before the position in the checkpoint")
+		fail("the file ends before the position in the checkpoint")
 	}
 	if r.total > 0 && len(r.columns) == 0 && len(r.constants) == 0 {
-		fail("it has rows but no columns")
+		fail("the file has rows but no columns")
 	}
 	return r, nil
 }
@@ -81,7 +81,8 @@ func (r *reader) grow(old []byte, n int) []byte {
 	return r.pages.allocate(size)[:n]
 }
 
-// makeRoom awaits the memory for a large row that is about to get another value. It reports false if the value exceeds any row.
+// makeRoom waits for the memory for a large row that is about to get another value. It returns false if the value exceeds the size
+// limit of a row.
 func (r *reader) makeRoom(row, value []byte) bool {
 	if len(value) > rows.MaxRecord {
 		return false
@@ -92,7 +93,7 @@ func (r *reader) makeRoom(row, value []byte) bool {
 	return true
 }
 
-// must ends the reader after an error that the file is not to blame for.
+// must aborts the reader if err is not nil. It is for errors that are not the file's fault.
 func must(err error) {
 	if err != nil {
 		panic(outage{err})
@@ -109,7 +110,7 @@ func (r *reader) readFooter() (root *node) {
 	case string(tail[4:]) == "PARE":
 		fail("encrypted files are not supported")
 	case string(tail[4:]) != magic:
-		fail("it does not end in %s: it is cut off, or is not Parquet", magic)
+		fail("the file does not end in %s: it is cut off, or is not Parquet", magic)
 	case size > maxPage || size > r.file.Size-12:
 		fail("the footer is larger than the file or than 256 MiB")
 	}

@@ -33,7 +33,7 @@ func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 		return nil, rows.Mismatched("a file needs a column besides those of its partition")
 	}
 	w := &writer{WriteSettings: f.Write, out: bufio.NewWriter(out), converter: f.Converter()}
-	// Readers distrust the statistics of text unless the writer's name has this form.
+	// Readers distrust the statistics of text unless the name of the writing software has this form.
 	w.metadata = format.FileMetaData{Version: 1, CreatedBy: "holdfast version 1.0.0 (build rows)"}
 	w.metadata.Schema = append(w.metadata.Schema, format.SchemaElement{Name: "schema", NumChildren: some(int32(len(columns)))})
 	w.shred = w.object(level{}, columns, omit)

@@ -16,7 +16,7 @@ import (
 
 var errIndexes = rows.Reject("the message indexes name no message of the Protobuf schema")
 
-// Decode is the rows.Transcoder from payloads to rows. A field that has presence and is not set is null.
+// Decode is the rows.Transcoder that converts payloads to rows. A field that has presence and is not set is null.
 func (s *Schema) Decode(dst, payload []byte) ([]byte, error) {
 	descriptor, payload := s.indexed(payload)
 	if descriptor == nil || descriptor.IsMapEntry() {

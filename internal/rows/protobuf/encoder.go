@@ -17,11 +17,11 @@ type encoder struct {
 	binders map[protoreflect.FullName]*rows.Binder
 }
 
-// Encoder returns a function from rows to payloads of the named message, or of the first one.
+// Encoder returns a function that converts rows to payloads of the named message, or of the first one.
 func (s *Schema) Encoder(c *rows.Converter, name string) (rows.Transcoder, error) {
 	descriptor, path := s.find(s.File.Messages(), name)
 	if descriptor == nil {
-		return nil, fmt.Errorf("it has no message %q", name)
+		return nil, fmt.Errorf("the schema has no message %q", name)
 	}
 	if slices.Equal(path, []int{0}) {
 		path = nil

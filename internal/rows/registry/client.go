@@ -32,7 +32,7 @@ const (
 )
 
 // ErrNotFound is the registry's own answer that it has no such subject, version or schema.
-var ErrNotFound = errors.New("the registry does not have it")
+var ErrNotFound = errors.New("not found in the registry")
 
 var errNoSuchPath = errors.New("answers with HTTP 404 and no schema")
 
@@ -42,8 +42,8 @@ type Schema struct {
 	rows.SchemaText
 }
 
-// Client is safe for concurrent use, and caches nothing. Its methods fail with ErrNotFound, a *rows.Mismatch for a
-// schema that is refused or too large, or any other error while the registry is away or refuses the login.
+// Client is safe for concurrent use, and caches nothing. Its methods fail with ErrNotFound, a *rows.Mismatch for a schema that is
+// refused or too large, or any other error while the registry is unreachable or refuses the login.
 type Client struct {
 	settings Settings
 	env      Env
@@ -183,8 +183,8 @@ func (c *Client) call(ctx context.Context, path string, body []byte) (d document
 	return d, c.failure(response.StatusCode, d)
 }
 
-// failure goes by the registry's error codes: the 404 of a proxy or of a wrong URL must not fail records.
-// It quotes no answer of anything but a registry.
+// failure converts an error response, based on the registry's own error codes. A 404 from a proxy or a wrong URL must not fail
+// records. It quotes only responses that come from a registry.
 func (c *Client) failure(status int, d document) error {
 	switch {
 	case status == http.StatusOK && (d.Schema != "" || d.ID != 0):

@@ -19,7 +19,7 @@ const (
 	keptOfOversized = 64 << 10
 )
 
-// Input is a window on the unpacked UTF-8 text of a file. It has every method of rows.Reader but Next.
+// Input is a window on the unpacked UTF-8 text of a file. It has every method of rows.Reader except Next.
 type Input struct {
 	Data []byte // text that has been read but not consumed
 	EOF  bool   // nothing follows Data
@@ -75,7 +75,8 @@ func (in *Input) More() error {
 	return nil
 }
 
-// grow returns the part of the buffer to fill, which gets a new size if need be. Little is read beyond a large record, so that Shrink keeps little.
+// grow resizes the buffer if necessary, and returns the part to fill. It reads little beyond a large record, so that Shrink has
+// little to keep.
 func (in *Input) grow(size int) ([]byte, error) {
 	in.large = in.large || len(in.Data) >= budget.LargeRecord
 	if !in.large {
@@ -97,7 +98,7 @@ func (in *Input) grow(size int) ([]byte, error) {
 	return in.buffer[:fill], nil
 }
 
-// beyond returns how much more is read when so many bytes of a large record are known.
+// beyond returns how many more bytes to read, given the number of bytes of a large record that are already read.
 func beyond(known int) int { return max(blockSize, known/8) }
 
 // Shrink gives back the memory of a large record that has been consumed. If it reports true, the caller must drop its own buffers too.

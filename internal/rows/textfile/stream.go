@@ -195,13 +195,13 @@ func (s *stream) classify(err error) error {
 	return s.Damaged(errors.New("the compressed data is damaged or cut off: " + err.Error())) // not wrapped: it may be io.EOF
 }
 
-// Damaged returns a *rows.DamagedFile.
+// Damaged wraps an error as a *rows.DamagedFile.
 func (s *stream) Damaged(err error) error { return &rows.DamagedFile{File: s.file.Name, Err: err} }
 
 // Close implements rows.Reader.
 func (s *stream) Close() {
 	s.file.Memory.Release()
 	if s.unpacker != nil {
-		_ = s.unpacker.Close() // repeats the error of a read
+		_ = s.unpacker.Close() // Close only repeats the error of a read
 	}
 }

@@ -61,7 +61,7 @@ var refused = with(kafkaconf.JavaOnly, map[string]string{
 	"transactional.id":        "the cluster sets it to the id of the sink",
 	"transactional.id.prefix": "the cluster sets it to the id of the sink",
 	"ssl.key.password":        "a node cannot ask for a passphrase; give it a key without one",
-	"ssl.keystore.password":   "only PEM is read, without a passphrase",
+	"ssl.keystore.password":   "only PEM is supported, without a passphrase",
 	"isolation.level":         "it is a property of consumers",
 	"group.id":                "it is a property of consumers",
 })

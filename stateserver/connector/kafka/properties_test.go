@@ -98,7 +98,7 @@ func TestNewClient_TellsNoValue(t *testing.T) {
 		{base("ssl.ca.pem", "hunter2"), "ssl.ca.pem has no certificate"},
 		{base("ssl.certificate.pem", "hunter2", "ssl.key.pem", "hunter2"), "ssl.certificate.pem and ssl.key.pem"},
 		{base("ssl.key.pem", "hunter2"), "ssl.certificate.location is missing"},
-		{base("ssl.ca.location", "/etc/hunter2"), "files are not read here"},
+		{base("ssl.ca.location", "/etc/hunter2"), "files cannot be read for this client"},
 		{base("bootstrap.servers", "hunter2:x"), "bootstrap.servers: write host:port"},
 	} {
 		client, err := NewClient(c.given)

@@ -61,7 +61,7 @@ func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err erro
 	}
 	size, whole, err := sizeOf(a.raw)
 	if err == nil && !whole {
-		err = damaged("%d bytes are too few for a batch", len(a.raw))
+		err = damaged("expected a record batch, got only %d bytes", len(a.raw))
 	}
 	if err != nil {
 		return false, err

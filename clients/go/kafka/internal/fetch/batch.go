@@ -55,7 +55,7 @@ func sizeOf(raw []byte) (size int, whole bool, err error) {
 		least = oldBytes
 	}
 	if n < least {
-		return 0, false, damaged("its length is %d", n)
+		return 0, false, damaged("the batch has the invalid length %d", n)
 	}
 	size = overhead + int(n)
 	return size, len(raw) >= size, nil
@@ -67,10 +67,10 @@ func parse(b []byte) (h header, err error) {
 	case magic < 2:
 		return h, errOld
 	case magic > 2:
-		return h, damaged("its format is %d", magic)
+		return h, damaged("the batch has the unknown format version %d", magic)
 	}
 	if crc, want := crc32.Checksum(b[atAttributes:], castagnoli), binary.BigEndian.Uint32(b[atCRC:]); crc != want {
-		return h, damaged("its checksum is %08x and should be %08x", crc, want)
+		return h, damaged("the batch has the checksum %08x, expected %08x", crc, want)
 	}
 	h = header{
 		baseOffset:    int64(binary.BigEndian.Uint64(b)),
@@ -83,7 +83,7 @@ func parse(b []byte) (h header, err error) {
 	}
 	h.lastOffset = h.baseOffset + int64(int32(binary.BigEndian.Uint32(b[atLastDelta:])))
 	if h.baseOffset < 0 || h.lastOffset < h.baseOffset || h.records < 0 {
-		return h, damaged("%d records from offset %d to %d", h.records, h.baseOffset, h.lastOffset)
+		return h, damaged("the batch claims %d records from offset %d to %d", h.records, h.baseOffset, h.lastOffset)
 	}
 	return h, nil
 }

@@ -11,9 +11,9 @@ import (
 
 var (
 	// errOld means that a batch has a format from before Kafka 0.11.
-	errOld = errors.New("its records are in a format from before Kafka 0.11, which this engine does not read; with engine=librdkafka the source reads them (docs/kafka.md)")
+	errOld = errors.New("the partition has records in a format from before Kafka 0.11, which this engine cannot read; set engine=librdkafka to read them (docs/kafka.md)")
 	// errLarge means that a batch would exceed the memory limit when decompressed.
-	errLarge = errors.New("uncompressed, a record batch is larger than receive.message.max.bytes")
+	errLarge = errors.New("a decompressed record batch is larger than receive.message.max.bytes")
 )
 
 // smallBatch is the uncompressed size up to which a batch is not charged to the memory budget.
@@ -43,7 +43,7 @@ func (u *unpacker) within(bound int) kgo.Decompressor {
 	// kgo's decompressor takes a size limit only through a client. This client never connects.
 	k, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(bound), kgo.WithDecompressor(kgo.DefaultDecompressor(u)))
 	if err != nil {
-		panic(fmt.Sprintf("a client without any settings: %v", err))
+		panic(fmt.Sprintf("cannot create the Kafka client for decompression: %v", err))
 	}
 	defer k.Close()
 	u.byBound[bound] = k.OptValue(kgo.WithDecompressor).(kgo.Decompressor)

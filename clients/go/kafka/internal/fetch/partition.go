@@ -144,5 +144,5 @@ type TruncatedError struct {
 
 // Error implements error.
 func (e *TruncatedError) Error() string {
-	return fmt.Sprintf("the partition was truncated: its leader epoch %d ends at offset %d, and records after that were read", e.Epoch, e.EndOffset)
+	return fmt.Sprintf("the partition was truncated: leader epoch %d ends at offset %d, but later records of that epoch were already read", e.Epoch, e.EndOffset)
 }

@@ -23,7 +23,7 @@ func (r *records) take(rows []source.Row, room int, from, to int64) (n, begin in
 		// Until the record is known to be wanted, its row holds the offset and timestamp relative to the batch.
 		at = next(data, at, begin, row)
 		if at == 0 || uint64(row.Offset) > last {
-			return 0, begin, damaged("%d records in front of offset %d are not there", r.left, r.lastOffset+1)
+			return 0, begin, damaged("%d records before offset %d are missing from the batch", r.left, r.lastOffset+1)
 		}
 		left--
 		row.Offset += r.baseOffset

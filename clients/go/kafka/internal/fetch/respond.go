@@ -56,7 +56,7 @@ func (r *Reader) answered(q *question) {
 }
 
 // errLeftOut means that a response contains none of the requested partitions.
-var errLeftOut = errors.New("the broker's answer does not have the partition")
+var errLeftOut = errors.New("the broker's response does not include the partition")
 
 // unanswered handles a request that has failed as a whole. Reporting the error for one partition is enough.
 func (r *Reader) unanswered(q *question) {
