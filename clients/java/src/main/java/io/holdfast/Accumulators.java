@@ -51,12 +51,12 @@ final class Accumulators {
         }
     }
 
-    /** Makes accumulators of values, and a result of accumulators. */
+    /** Folds values into accumulators, and computes a result from accumulators. */
     interface Fold<T, A, V> extends io.holdfast.functions.Function {
-        /** The accumulator is null before the first values. */
+        /** Adds values to an accumulator, which is null before the first values. */
         A add(A accumulator, List<T> values) throws Exception;
 
-        /** As {@link #add}, for one value. */
+        /** Like {@link #add}, for one value. */
         A addOne(A accumulator, T value) throws Exception;
 
         V result(List<A> accumulators) throws Exception;
@@ -65,8 +65,8 @@ final class Accumulators {
     private Accumulators() {}
 
     /**
-     * Returns the type in which the function's accumulators are stored; null if plain JSON would not give them back, or if they cannot
-     * be merged. The answer decides what open windows hold, so it must stay the same from one release to the next.
+     * Returns the type in which the function's accumulators are stored. Returns null if plain JSON would not restore them, or if
+     * they cannot be merged. The result decides what open windows store, so it must stay the same from one release to the next.
      */
     static <A> TypeInformation<A> typeOf(AggregateFunction<?, A, ?> function, boolean merges) {
         try {
@@ -76,11 +76,13 @@ final class Accumulators {
                     == AggregateFunction.class;
             return !lacksMerge && fresh != null && alike(fresh, type.decode(type.asUnchecked().encode(fresh))) ? type : null;
         } catch (IOException | ReflectiveOperationException | RuntimeException e) {
-            return null; // what the function itself throws comes again with its first window
+            return null; // the function's own exception recurs with its first window
         }
     }
 
-    /** Whether a copy has collections of the same classes as its original: a TreeSet that is declared as a Set does not. */
+    /**
+     * Reports whether a copy has collections of the same classes as its original. A TreeSet that is declared as a Set does not.
+     */
     private static boolean alike(Object original, Object copy) throws IllegalAccessException {
         if (original == copy || original == null || !original.getClass().isInstance(copy)) {
             return original == copy;

@@ -20,7 +20,7 @@ public final class Aggregation<T, V> {
         this.number = number;
     }
 
-    /** The number of values. */
+    /** Counts the values. */
     public static <T> Aggregation<T, Long> count() {
         return new Aggregation<>(Aggregate.AGGREGATE_COUNT, Types.LONG, any -> 1L);
     }
@@ -30,7 +30,7 @@ public final class Aggregation<T, V> {
         return new Aggregation<>(Aggregate.AGGREGATE_SUM, type, number);
     }
 
-    /** Finds the least of the numbers that are taken from the values. */
+    /** Finds the smallest of the numbers that are taken from the values. */
     public static <T, V extends Number> Aggregation<T, V> min(MapFunction<T, V> number, TypeInformation<V> type) {
         return new Aggregation<>(Aggregate.AGGREGATE_MIN, type, number);
     }

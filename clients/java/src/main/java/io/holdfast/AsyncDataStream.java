@@ -6,16 +6,17 @@ import io.holdfast.runtime.AsyncCalls;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Applies an {@link AsyncFunction} to any stream. Each subtask has up to {@code capacity} calls under way, by default 100. The timeout
- * is for one value, including its retries; 0 means none. An error or a timeout is a failed record. No call is stored in a checkpoint, so
- * calls are repeated after a restart. Results always have the order of their values, also with the unordered methods.
+ * Applies an {@link AsyncFunction} to any stream. Each subtask has up to {@code capacity} calls in flight, by default 100. The
+ * timeout applies to each value, including its retries, and 0 means no timeout. An error or a timeout is a failed record. No call
+ * is stored in a checkpoint, so calls are repeated after a restart. Results always have the order of their values, even with the
+ * unordered methods.
  */
 public final class AsyncDataStream {
     private static final int CAPACITY = 100;
 
     private AsyncDataStream() {}
 
-    /** Applies the function, and repeats calls as the strategy says. A null strategy repeats none. */
+    /** Applies the function, and repeats calls as the strategy says. With a null strategy, no call is repeated. */
     public static <I, O> SingleOutputStreamOperator<O> orderedWaitWithRetry(DataStream<I> in, AsyncFunction<I, O> function, long timeout,
             TimeUnit unit, int capacity, AsyncRetryStrategy<O> retry) {
         if (capacity < 1 || timeout < 0) {

@@ -31,7 +31,10 @@ public final class AttachedJob {
                 (f, value, stage) -> f.processElement(value, stage.context(), stage));
     }
 
-    /** Waits until the job has the operators, and works until it ends, as {@link StreamExecutionEnvironment#execute} does. */
+    /**
+     * Waits until the job has the operators, and runs their functions until the job ends, as {@link
+     * StreamExecutionEnvironment#execute} does.
+     */
     public void execute() throws Exception {
         env.plan.setAttach(true);
         env.execute(name);

@@ -22,7 +22,7 @@ import io.holdfast.types.Types;
 import java.time.Duration;
 import java.util.*;
 
-/** Values of one type. Each method adds to the job, and leaves this stream as it is. */
+/** A stream of values of one type. Each method adds an operator to the job, and leaves this stream unchanged. */
 public class DataStream<T> {
     final StreamExecutionEnvironment env;
     final List<Node.Edge> edges;
@@ -127,7 +127,7 @@ public class DataStream<T> {
         return new JoinedStreams<>(this, other, JoinKind.JOIN_KIND_WINDOW);
     }
 
-    /** Windows over all values, in one subtask. */
+    /** Puts all values into windows, in one subtask. */
     public WindowedStream<T, Integer, TimeWindow> windowAll(WindowAssigner windows) {
         return keyBy(any -> 0, Types.INT).window(windows).inOneSubtask();
     }
@@ -142,7 +142,7 @@ public class DataStream<T> {
      * this call.
      */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(WatermarkStrategy<T> strategy) {
-        if (edges.size() > 1) { // each source of a union tells its own time
+        if (edges.size() > 1) { // each source of a union has its own watermark
             List<Node.Edge> timed = new ArrayList<>();
             edges.forEach(edge -> timed.addAll(new DataStream<>(env, List.of(edge), type).assignTimestampsAndWatermarks(strategy).edges));
             return new DataStream<>(env, timed, type).passedOn();
@@ -297,7 +297,7 @@ public class DataStream<T> {
     }
 
     private List<Node.Edge> unkeyed() {
-        // Behind a function the values stay in the subtasks of their keys.
+        // After a function, the values stay in the subtasks of their keys.
         return this instanceof KeyedStream<?, ?> ? filter(any -> true).edges : edges;
     }
 }

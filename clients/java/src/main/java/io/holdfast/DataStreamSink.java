@@ -7,7 +7,7 @@ public final class DataStreamSink<T> {
     private final Node step;
     private final Node first;
 
-    /** The step of a sink may follow a function that makes bytes of the values. */
+    /** Creates the settings of a sink. The sink's step may follow a function that serializes the values. */
     DataStreamSink(Node step, Node first) {
         this.step = step;
         this.first = first;
@@ -26,13 +26,13 @@ public final class DataStreamSink<T> {
         return this;
     }
 
-    /** By default a sink has the parallelism of its input. */
+    /** Sets the number of subtasks. By default a sink has the parallelism of its input. */
     public DataStreamSink<T> setParallelism(int parallelism) {
         first.step.setParallelism(StreamExecutionEnvironment.positive(parallelism));
         return this;
     }
 
-    /** Says what becomes of values that the sink or its serializer fails on, in place of the job's policy. */
+    /** Sets what happens to values on which the sink or its serializer fails, overriding the job's policy. */
     public DataStreamSink<T> onRecordError(RecordErrorAction action) {
         step.onError(action.policy, first);
         return this;

@@ -2,7 +2,10 @@ package io.holdfast;
 
 import io.holdfast.functions.ReduceFunction;
 
-/** The function of {@code sum}, {@code min} or {@code max}. Its kind lets the nodes refuse a new version that computes another one. */
+/**
+ * The function of {@code sum}, {@code min} or {@code max}. Its kind lets the nodes refuse a new version that computes a different
+ * aggregate.
+ */
 record FieldReducer<T>(String kind, ReduceFunction<T> function) implements ReduceFunction<T> {
     @Override
     public T reduce(T value1, T value2) throws Exception {

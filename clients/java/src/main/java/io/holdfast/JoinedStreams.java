@@ -12,12 +12,12 @@ import io.holdfast.types.Types;
 import java.time.Duration;
 import java.util.List;
 
-/** A join that is being described: by window, by interval, or with a table. {@code apply} or {@code process} ends it. */
+/** A builder for a window join, an interval join or a table join. {@code apply} or {@code process} completes it. */
 public final class JoinedStreams<A, B> {
     private final Join.Builder join = Join.newBuilder();
     private DataStream<A> left;
     private DataStream<B> right;
-    /** Null unless the right values are the rows of these changes. */
+    /** The changes whose rows are the right values, or null if the right stream is not a stream of changes. */
     private DataStream<Change<B>> changes;
     private FilterFunction<B> deletes;
 
@@ -34,20 +34,20 @@ public final class JoinedStreams<A, B> {
         return joined;
     }
 
-    /** The key of the left stream. */
+    /** Sets the key of the left stream. */
     public <K> JoinedStreams<A, B> where(KeySelector<A, K> selector) {
         left = left.keyBy(selector);
         return this;
     }
 
-    /** The key of the right stream. */
+    /** Sets the key of the right stream. */
     public <K> JoinedStreams<A, B> equalTo(KeySelector<B, K> selector) {
         right = right.keyBy(selector);
         changes = changes == null ? null : changes.keyBy(change -> selector.getKey(change.row()), KeyedStream.keyTypeOf(selector));
         return this;
     }
 
-    /** The windows within which values are joined. */
+    /** Sets the windows within which values are joined. */
     public JoinedStreams<A, B> window(WindowAssigner windows) {
         join.setAssigner(windows.toProto());
         return this;
@@ -62,13 +62,13 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
-    /** Leaves out the lower bound of {@code between}. */
+    /** Makes the lower bound of {@code between} exclusive. */
     public JoinedStreams<A, B> lowerBoundExclusive() {
         join.setLowerMs(join.getLowerMs() + 1);
         return this;
     }
 
-    /** Leaves out the upper bound of {@code between}. */
+    /** Makes the upper bound of {@code between} exclusive. */
     public JoinedStreams<A, B> upperBoundExclusive() {
         join.setUpperMs(join.getUpperMs() - 1);
         return this;

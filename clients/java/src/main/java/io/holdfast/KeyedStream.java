@@ -48,7 +48,9 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         return new WindowedStream<>(this, windows.toProto(), Batch::window);
     }
 
-    /** Tumbling windows in the form of Flink 1: by event time, unless {@code setStreamTimeCharacteristic} says otherwise. */
+    /**
+     * Makes tumbling windows in the form of Flink 1: by event time, unless {@code setStreamTimeCharacteristic} says otherwise.
+     */
     public WindowedStream<T, K, TimeWindow> timeWindow(Duration size) {
         return timeWindow(size, size);
     }
@@ -75,7 +77,7 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
                 .setCountSlide(slide == size ? 0 : (int) slide).build(), batch -> new GlobalWindow());
     }
 
-    /** Begins a join of the values that have the same key and times near each other. */
+    /** Begins a join of the values that have the same key and timestamps close to each other. */
     public <B> JoinedStreams<T, B> intervalJoin(KeyedStream<B, K> other) {
         return new JoinedStreams<>(this, other, JoinKind.JOIN_KIND_INTERVAL);
     }
@@ -98,7 +100,7 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         return JoinedStreams.ofChanges(this, keyed(changes), rowType, JoinKind.JOIN_KIND_TABLE);
     }
 
-    /** As {@link #joinTable(DataStream, Class)}, with the row that the key had at the value's time. */
+    /** Like {@link #joinTable(DataStream, Class)}, with the row that the key had at the value's time. */
     public <B> JoinedStreams<T, B> joinTableAsOf(DataStream<Change<B>> changes, Class<B> rowType) {
         return JoinedStreams.ofChanges(this, keyed(changes), rowType, JoinKind.JOIN_KIND_TABLE_AS_OF);
     }
@@ -107,7 +109,9 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         return changes instanceof KeyedStream<?, ?> ? changes : changes.keyBy(ChangeRows.keyAs(declaredKeyType), declaredKeyType);
     }
 
-    /** The declared result of a selector. A lambda tells its class by its serialized form, but no type arguments. */
+    /**
+     * Returns the declared result type of a selector. A lambda's serialized form reveals the class, but not its type arguments.
+     */
     static <K> TypeInformation<K> keyTypeOf(KeySelector<?, K> selector) {
         Class<?> type = selector.getClass();
         if (!type.isSynthetic()) {

@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What becomes of a record, a window's result, a pair or a timer on which the program's code throws. Give it to
- * {@code onRecordError} of an operator, a sink or the environment. It is immutable. docs/failed-records.md has the rules.
+ * What happens to a record, a window's result, a pair or a timer on which the program's code throws. Give it to {@code
+ * onRecordError} of an operator, a sink or the environment. It is immutable. docs/failed-records.md has the rules.
  */
 public final class RecordErrorAction {
     final Policy policy;
@@ -28,7 +28,7 @@ public final class RecordErrorAction {
         return of(RecordErrors.newBuilder().setAction("fail"));
     }
 
-    /** Undoes what the record did, and continues without it. */
+    /** Undoes the record's effects, and continues without it. */
     public static RecordErrorAction skip() {
         return of(RecordErrors.newBuilder().setAction("skip"));
     }
@@ -49,8 +49,8 @@ public final class RecordErrorAction {
     }
 
     /**
-     * Undoes what the record did, waits, and processes it again: for the outage of a database or a service. By default the wait
-     * doubles from 100 ms to 10 s, and the attempt fails after 5 minutes. The record is never skipped.
+     * Undoes the record's effects, waits, and processes it again. Use it for outages of a database or a service. By default the
+     * wait doubles from 100 ms to 10 s, and the attempt fails after 5 minutes. The record is never skipped.
      */
     public static RecordErrorAction retry() {
         return of(RecordErrors.newBuilder().setAction("retry"));
@@ -63,7 +63,7 @@ public final class RecordErrorAction {
                 .setMaxBackoffMs(Durations.atLeast(first, "the longest wait of a retry", max)), policy.retried());
     }
 
-    /** Returns a retry that fails the attempt once a record has failed for so long. */
+    /** Returns a retry that fails the attempt once a record has failed for this long. */
     public RecordErrorAction withTimeout(Duration timeout) {
         return new RecordErrorAction(ofRetry("withTimeout").setTimeoutMs(Durations.positive("the timeout of a retry", timeout)),
                 policy.retried());

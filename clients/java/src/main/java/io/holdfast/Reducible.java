@@ -4,8 +4,8 @@ import io.holdfast.functions.ReduceFunction;
 import io.holdfast.types.Fields;
 
 /**
- * Values that can be reduced: those of a key so far, or those of a key and window. Fields are those of tuples and POJOs. As in SQL, a
- * field that is null is skipped.
+ * Values that can be reduced: all values of a key so far, or the values of a key in a window. Fields are the fields of tuples and
+ * POJOs. As in SQL, a field that is null is skipped.
  */
 public interface Reducible<T> {
     /** Combines the values with the function. */
@@ -26,37 +26,37 @@ public interface Reducible<T> {
         return reduce(new FieldReducer<>("max", (a, b) -> beats(b, a, field, 1) ? with(a, field, Fields.get(b, field)) : a));
     }
 
-    /** The first of the values in which this field is least. */
+    /** Emits the first value with the smallest value of this field. */
     default SingleOutputStreamOperator<T> minBy(String field) {
         return reduce(new FieldReducer<>("min", (a, b) -> beats(b, a, field, -1) ? b : a));
     }
 
-    /** The first of the values in which this field is greatest. */
+    /** Emits the first value with the greatest value of this field. */
     default SingleOutputStreamOperator<T> maxBy(String field) {
         return reduce(new FieldReducer<>("max", (a, b) -> beats(b, a, field, 1) ? b : a));
     }
 
-    /** As {@link #sum(String)}, by a position from 0. */
+    /** Like {@link #sum(String)}, for the field at a zero-based position. */
     default SingleOutputStreamOperator<T> sum(int position) {
         return sum(Fields.at(position));
     }
 
-    /** As {@link #min(String)}, by a position from 0. */
+    /** Like {@link #min(String)}, for the field at a zero-based position. */
     default SingleOutputStreamOperator<T> min(int position) {
         return min(Fields.at(position));
     }
 
-    /** As {@link #max(String)}, by a position from 0. */
+    /** Like {@link #max(String)}, for the field at a zero-based position. */
     default SingleOutputStreamOperator<T> max(int position) {
         return max(Fields.at(position));
     }
 
-    /** As {@link #minBy(String)}, by a position from 0. */
+    /** Like {@link #minBy(String)}, for the field at a zero-based position. */
     default SingleOutputStreamOperator<T> minBy(int position) {
         return minBy(Fields.at(position));
     }
 
-    /** As {@link #maxBy(String)}, by a position from 0. */
+    /** Like {@link #maxBy(String)}, for the field at a zero-based position. */
     default SingleOutputStreamOperator<T> maxBy(int position) {
         return maxBy(Fields.at(position));
     }
@@ -66,7 +66,7 @@ public interface Reducible<T> {
         return (T) Fields.set(value, field, content);
     }
 
-    /** Reports whether the field of a value is less (sign -1) or greater (sign 1) than that of another. A null never is. */
+    /** Reports whether one value's field is less (sign -1) or greater (sign 1) than another's. A null is neither. */
     @SuppressWarnings("unchecked")
     private static boolean beats(Object value, Object other, String field, int sign) {
         Comparable<Object> own = (Comparable<Object>) Fields.get(value, field);

@@ -9,12 +9,12 @@ import io.holdfast.types.TypeInformation;
 import java.util.*;
 import java.util.function.Supplier;
 
-/** The output of an operator, and the operator's settings. Make those before the stream is used. */
+/** The output of an operator, and the operator's settings. Change the settings before the stream is used. */
 public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     final Node node;
-    /** What has the uid: the function, or the step of the nodes whose output it takes. */
+    /** The node that has the uid: the function, or the node-side step whose output the function takes. */
     private final Node named;
-    /** Of a window, the records that came too late and the id of their tag. */
+    /** For a window, the stream of late records by the id of their tag. */
     Map<String, Supplier<DataStream<?>>> late = Map.of();
 
     SingleOutputStreamOperator(StreamExecutionEnvironment env, Node node, Node named) {
@@ -49,15 +49,16 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         return this;
     }
 
-    /** Runs the operator apart from those before it. */
+    /** Starts a new chain at this operator, so that it runs separately from the operators before it. */
     public SingleOutputStreamOperator<T> startNewChain() {
         named.step.setNewChain(true);
         return this;
     }
 
     /**
-     * Says what becomes of records on which this operator fails, in place of the job's policy. The operator includes the key selector
-     * of a {@code keyBy} right behind it. It runs in a step of its own, so give operators with state a uid before you add a policy.
+     * Sets what happens to records on which this operator fails, overriding the job's policy. The policy also covers the key
+     * selector of a {@code keyBy} directly after the operator. The operator then runs in a separate step, so give operators with
+     * state a uid before you add a policy.
      */
     public SingleOutputStreamOperator<T> onRecordError(RecordErrorAction action) {
         node.onError(action.policy, named);

@@ -10,8 +10,8 @@ import java.io.IOException;
 import java.util.*;
 
 /**
- * Reads one state from the newest completed checkpoint, so a failure never takes an answer back. {@link QueryClient} creates it. It is
- * thread-safe, and its methods throw a {@link QueryException} if a node refuses the query or none answers in time.
+ * Reads one state from the newest completed checkpoint, so a failure never invalidates an answer. {@link QueryClient} creates it.
+ * It is thread-safe, and its methods throw a {@link QueryException} if a node refuses the query or none answers in time.
  */
 public class StateQuery<K, V> {
     /**
@@ -41,7 +41,7 @@ public class StateQuery<K, V> {
         this.decoder = decoder;
     }
 
-    /** Returns a query for the working state, which is fresher but goes back after a failure. */
+    /** Returns a query for the working state, which is fresher but may be rolled back after a failure. */
     public StateQuery<K, V> live() {
         return new StateQuery<>(nodes, request.toBuilder().setLive(true).build(), keyType, decoder);
     }

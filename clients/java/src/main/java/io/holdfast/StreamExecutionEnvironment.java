@@ -30,7 +30,7 @@ public final class StreamExecutionEnvironment {
     private final ExecutionConfig config =
             new ExecutionConfig(on -> set("pipeline.object-reuse", on.toString()), () -> currentModes().objectReuse());
     Graph graph = new Graph(this::currentModes, config);
-    /** The windows of {@code timeWindow} go by the clock. */
+    /** Set if the windows of {@code timeWindow} use processing time. */
     boolean processingTime;
     Map<String, String> variables = System.getenv();
     private Policy policy;
@@ -40,13 +40,16 @@ public final class StreamExecutionEnvironment {
 
     private StreamExecutionEnvironment() {}
 
-    /** A new environment. What the program does not set comes from HOLDFAST_* and from the file that HOLDFAST_CONFIG names. */
+    /**
+     * Returns a new environment. Settings that the program does not set come from HOLDFAST_* and from the file that
+     * HOLDFAST_CONFIG names.
+     */
     public static StreamExecutionEnvironment getExecutionEnvironment() {
         Program.findSourceFileClasses();
         return new StreamExecutionEnvironment();
     }
 
-    /** A new environment with these settings. */
+    /** Returns a new environment with these settings. */
     public static StreamExecutionEnvironment getExecutionEnvironment(Configuration configuration) {
         return getExecutionEnvironment().configure(configuration);
     }
@@ -77,7 +80,7 @@ public final class StreamExecutionEnvironment {
         return set("pipeline.strict-time", "true");
     }
 
-    /** Object reuse and the global job parameters. */
+    /** Returns the settings for object reuse and the global job parameters. */
     public ExecutionConfig getConfig() {
         return config;
     }
@@ -101,19 +104,19 @@ public final class StreamExecutionEnvironment {
         return set("parallelism.default", String.valueOf(positive(parallelism)));
     }
 
-    /** The number of key groups. A job that has state cannot change it. */
+    /** Sets the number of key groups. A job that has state cannot change it. */
     public StreamExecutionEnvironment setMaxParallelism(int maxParallelism) {
         plan.setMaxParallelism(positive(maxParallelism));
         return this;
     }
 
-    /** Takes a checkpoint every so many ms. */
+    /** Takes a checkpoint at this interval, in ms. */
     public StreamExecutionEnvironment enableCheckpointing(long interval) {
         getCheckpointConfig().setCheckpointInterval(interval);
         return this;
     }
 
-    /** Takes a checkpoint every so many ms, in this mode. */
+    /** Takes a checkpoint at this interval, in ms, with the given mode. */
     public StreamExecutionEnvironment enableCheckpointing(long interval, CheckpointingMode mode) {
         getCheckpointConfig().setCheckpointingMode(mode);
         return enableCheckpointing(interval);
@@ -123,12 +126,12 @@ public final class StreamExecutionEnvironment {
         return new CheckpointConfig(plan);
     }
 
-    /** Where the nodes keep state: memory, filesystem (or hashmap) or rocksdb. */
+    /** Sets where the nodes keep state: memory, filesystem (or hashmap) or rocksdb. */
     public StreamExecutionEnvironment setStateBackend(String name) {
         return set("state.backend.type", name);
     }
 
-    /** Says what becomes of records on which the program's code throws, for the operators that have no policy of their own. */
+    /** Sets what happens to records on which the program's code throws, for the operators that have no policy of their own. */
     public StreamExecutionEnvironment onRecordError(RecordErrorAction action) {
         RecordErrors how = action.policy.declared();
         policy = action.policy;
@@ -151,7 +154,7 @@ public final class StreamExecutionEnvironment {
         return set("execution.record-errors.action", how.getAction());
     }
 
-    /** Undoes what a record did on which the program's code throws, and continues without it. */
+    /** Skips records on which the program's code throws, and undoes their effects. */
     public StreamExecutionEnvironment skipFailedRecords() {
         return onRecordError(RecordErrorAction.skip());
     }
@@ -166,7 +169,7 @@ public final class StreamExecutionEnvironment {
         return onRecordError(RecordErrorAction.deadLetter(sink.in(modes())));
     }
 
-    /** The values of a Kafka source. */
+    /** Returns the values of a Kafka source. */
     public <T> SingleOutputStreamOperator<T> addSource(KafkaSource<T> source) {
         return fromSource(source, WatermarkStrategy.noWatermarks(), "");
     }
@@ -176,18 +179,18 @@ public final class StreamExecutionEnvironment {
         return addSource(function, "");
     }
 
-    /** As {@link #addSource(SourceFunction)}, with a name for display. */
+    /** Like {@link #addSource(SourceFunction)}, with a name for display. */
     public <T> SingleOutputStreamOperator<T> addSource(SourceFunction<T> function, String name) {
         return addSource(function, TypeInformation.<T>ofType(Object.class)).name(name);
     }
 
-    /** As {@link #addSource(SourceFunction)}, with the type of the values. */
+    /** Like {@link #addSource(SourceFunction)}, with the type of the values. */
     public <T> SingleOutputStreamOperator<T> addSource(SourceFunction<T> function, TypeInformation<T> type) {
         SingleOutputStreamOperator<T> values = behind(graph.source(function, type, 0), type);
         return function instanceof ParallelSourceFunction<?> ? values : values.setParallelism(1);
     }
 
-    /** As {@link #fromSource(KafkaSource, WatermarkStrategy, String)}, for any of the sources that {@link Source} names. */
+    /** Like {@link #fromSource(KafkaSource, WatermarkStrategy, String)}, for any of the sources that {@link Source} names. */
     @SuppressWarnings("unchecked")
     public <T> SingleOutputStreamOperator<T> fromSource(Source<T, ?, ?> source, WatermarkStrategy<T> time, String name) {
         if (source instanceof KafkaSource<?> kafka) {
@@ -224,7 +227,7 @@ public final class StreamExecutionEnvironment {
         Node step = graph.add(new Node(List.of()));
         step.step.setName(name).setKafkaSource(source.toProto());
         SingleOutputStreamOperator<T> values;
-        if (source.getDeserializer().getClass() == SimpleStringSchema.class) { // such a text need not be sent back to the node
+        if (source.getDeserializer().getClass() == SimpleStringSchema.class) { // such a string need not be sent back to the node
             values = behind(step, Types.STRING, Void.class, (f, text, out) -> out.collect((T) (text == null ? "" : text)));
             values.returns((TypeInformation<T>) Types.STRING);
         } else if (source.getDeserializer() instanceof DeserializationSchema<?> schema) {
@@ -250,14 +253,14 @@ public final class StreamExecutionEnvironment {
         return values.returns(schema.getProducedType());
     }
 
-    /** A bounded stream of these values, for examples and tests. */
+    /** Returns a bounded stream of these values, for examples and tests. */
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final <T> SingleOutputStreamOperator<T> fromData(T... values) {
         return fromData(Arrays.asList(values));
     }
 
-    /** A bounded stream of these values, for examples and tests. */
+    /** Returns a bounded stream of these values, for examples and tests. */
     public <T> SingleOutputStreamOperator<T> fromData(Collection<T> values) {
         Column.Builder column = Column.newBuilder();
         ByteString.Output data = ByteString.newOutput();
@@ -293,7 +296,7 @@ public final class StreamExecutionEnvironment {
         return new AttachedJob(this, jobName);
     }
 
-    /** As {@link #execute(String)}, under the name that HOLDFAST_JOB_NAME has. */
+    /** Like {@link #execute(String)}, with the name in HOLDFAST_JOB_NAME. */
     public void execute() throws Exception {
         execute("");
     }
@@ -330,7 +333,9 @@ public final class StreamExecutionEnvironment {
         }
     }
 
-    /** The stream that a function makes of the output of a step of the nodes. Its uid and parallelism are the step's. */
+    /**
+     * Returns the stream that a function produces from the output of a node-side step. Its uid and parallelism are the step's.
+     */
     <F, I, O> SingleOutputStreamOperator<O> behind(Node step, String tag, TypeInformation<I> type, F function, Node.Logic<F, I, O> logic) {
         Node.Argument output = new Node.Argument(List.of(new Node.Edge(step, tag, Node.Routing.FORWARD)), type, null);
         Node node = graph.add(new Node(List.of(output)).calls(function, List.of(logic)));
@@ -342,7 +347,7 @@ public final class StreamExecutionEnvironment {
         return behind(step, null, type, function, logic);
     }
 
-    /** The output of a step of the nodes as it is. */
+    /** Returns the unchanged output of a node-side step. */
     <T> SingleOutputStreamOperator<T> behind(Node step, TypeInformation<T> type) {
         SingleOutputStreamOperator<T> values = this.<Class<?>, T, T>behind(step, type, Void.class, (f, value, out) -> out.collect(value));
         values.node.handsOver = true;
@@ -356,11 +361,11 @@ public final class StreamExecutionEnvironment {
                 && (plan.hasDeadLetters() || plan.hasDeadLetterRows() || policy.declared().getAction().equals(action));
         graph.policy = current ? policy : new Policy(RecordErrors.newBuilder().setAction(action).build(), List.of());
         String parallelism = plan.getSettingsOrDefault("parallelism.default", "").strip();
-        graph.parallelism = parallelism.matches("[1-9]\\d{0,8}") ? Integer.parseInt(parallelism) : 1; // the nodes report a wrong one
+        graph.parallelism = parallelism.matches("[1-9]\\d{0,8}") ? Integer.parseInt(parallelism) : 1; // the nodes report an invalid value
         return graph;
     }
 
-    /** Returns the modes for a stream that is built by them. From then on Flink's semantics cannot change. */
+    /** Returns the modes for a stream that depends on them. From then on, the setting for Flink's semantics cannot change. */
     Modes modes() {
         modesUsed = true;
         return currentModes();

@@ -9,9 +9,10 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 
 /**
- * Runs a job in the calling thread, without a cluster, at parallelism 1. Time passes when the test says so, and what a function
- * throws is thrown by the call that caused it, unless a policy says otherwise. Build the whole job before the first value is sent.
- * Where it cannot give the result that a cluster gives, it throws an {@link UnsupportedOperationException} that says so.
+ * Runs a job in the calling thread, without a cluster, at parallelism 1. Time passes only when the test advances it. An exception
+ * from a function is thrown by the call that caused it, unless a policy handles it. Build the whole job before sending the first
+ * value. If the test cannot give the result that a cluster would give, it throws an {@link UnsupportedOperationException} that
+ * explains why.
  */
 public final class StreamTest implements AutoCloseable {
     /** A source to which the test sends values. */
@@ -20,12 +21,12 @@ public final class StreamTest implements AutoCloseable {
 
         private Input() {}
 
-        /** The values that are sent. */
+        /** Returns the stream of the values that are sent. */
         public DataStream<T> stream() {
             return stream;
         }
 
-        /** Sends a value with this time, in ms, and returns when all that follows from it is done. */
+        /** Sends a value with this timestamp, in ms, and returns when all its effects have happened. */
         public void send(T value, long timestamp) throws Exception {
             runner().send(stream.node.input().from(), Types.ANY.encode(value), timestamp);
         }
@@ -67,7 +68,10 @@ public final class StreamTest implements AutoCloseable {
     private final StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
     private LocalRunner runner;
 
-    /** The environment of the job. The values of its {@code fromData} come first. Kafka sources and the sinks of the nodes do nothing. */
+    /**
+     * Returns the environment of the job. The values of its {@code fromData} come first. Kafka sources and node-side sinks do
+     * nothing.
+     */
     public StreamExecutionEnvironment env() {
         return env;
     }
@@ -89,7 +93,10 @@ public final class StreamTest implements AutoCloseable {
         return results.values;
     }
 
-    /** Returns a view of the values that the stream has had, without those that have been withdrawn. An upsert table has these. */
+    /**
+     * Returns a view of the stream's values so far, without those that have been withdrawn. An upsert table would contain these
+     * values.
+     */
     public <T> List<T> standing(DataStream<T> stream) {
         Standing<T> standing = new Standing<>();
         stream.addSink(new SinkFunction<>() {
@@ -107,8 +114,8 @@ public final class StreamTest implements AutoCloseable {
     }
 
     /**
-     * Moves the watermark as the clock does while the input is silent. Windows up to this time give their results, and a value that
-     * is sent for one of them later gives a revision, until {@link #watermark} has passed the window too.
+     * Advances the watermark as the clock does while the input is silent. Windows up to this time emit their results. A value
+     * that is sent for one of them later causes a revision, until {@link #watermark} has passed the window too.
      */
     public void idleUntil(long time) throws Exception {
         runner().advance(time, Long.MIN_VALUE, runner().clock());

@@ -12,12 +12,12 @@ import java.util.*;
 
 /** The values of each key, in windows. The README of this client says which of them keep every value until they close. */
 public final class WindowedStream<T, K, W extends Window> implements Reducible<T> {
-    /** Makes what a window function takes of what a window has kept. */
+    /** Converts the stored content of a window into the input of a window function. */
     private interface Finish<S, V> extends Function {
         List<V> finish(S kept, Batch batch) throws Exception;
     }
 
-    /** In how many windows a value may be if each of them has an accumulator (rule S21). */
+    /** The maximum number of windows that a value may belong to if each has its own accumulator (rule S21). */
     private static final int MOST_ACCUMULATORS = 100;
 
     private final KeyedStream<T, K> stream;
@@ -33,7 +33,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         window.setAssigner(assigner);
     }
 
-    /** Keeps windows for longer. Each late value gives the result of its window again. */
+    /** Keeps windows for this long after their end. Each late value makes its window emit an updated result. */
     public WindowedStream<T, K, W> allowedLateness(Duration lateness) {
         window.setAllowedLatenessMs(Durations.atLeast(0, "the allowed lateness", lateness));
         return this;
@@ -72,7 +72,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
                 stream.type, function);
     }
 
-    /** The function's result for each window. */
+    /** Returns the function's result for each window. */
     public <A, R> SingleOutputStreamOperator<R> aggregate(AggregateFunction<T, A, R> function) {
         return aggregate(function, WindowedStream.<R, K, W>asItIs());
     }
@@ -104,7 +104,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null, stream.type.asExact().asList(), finish, function);
     }
 
-    /** Windows that keep accumulators of a type; without one, their values. */
+    /** Adds windows that store accumulators of a type. Without a type, they store their values. */
     private <A, V, R> SingleOutputStreamOperator<R> folded(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
             ProcessWindowFunction<V, R, K, W> function) {
         io.holdfast.simple.v1.WindowAssigner assigner = window.getAssigner();
@@ -127,7 +127,10 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
                 (accumulators, batch) -> Collections.singletonList(fold.result(accumulators)), function);
     }
 
-    /** Windows that keep one accumulator each. Their steps and their kind are those of windows that keep values, which they take over. */
+    /**
+     * Adds windows that store one accumulator each. They have the same steps and kind as windows that store values, so they can
+     * take over those windows' state.
+     */
     private <A, V, R> SingleOutputStreamOperator<R> accumulated(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
             ProcessWindowFunction<V, R, K, W> function) {
         window.setAggregateKind("values").setAccumulatorType(type.name()).setAccumulatorKind(kind);
@@ -152,7 +155,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         SingleOutputStreamOperator<List<V>> finished = env.behind(step, kept, finish,
                 (f, value, out) -> out.collect(f.finish(value, out.batch())));
         finished.node.handsOver = true;
-        // Always one step with that, so the key and the window are those of the record in hand.
+        // This always runs in the same step, so the key and the window belong to the current record.
         Node node = finished.<ProcessWindowFunction<V, R, K, W>, R>transform(function,
                 (f, values, out) -> f.process(out.batch().recordKey(stream.keyType), context(f, out), values, out)).node;
         node.follows = step;

@@ -7,7 +7,7 @@ import java.util.Objects;
 /**
  * A batch of output whose checkpoint has completed. If it is delivered again, it has the same id and values.
  *
- * @param id belongs to no other batch, so it can be an idempotency key
+ * @param id identifies the batch uniquely, so it can be an idempotency key
  * @param sink names a sequence of batches. A restore, a new version and a rescale each start a new sequence
  * @param position rises within a sequence. To recognize repeated batches, store it with {@code sink} in the transaction of the values
  * @param timestamps the event time of each value, in ms since 1970
@@ -16,7 +16,10 @@ import java.util.Objects;
  */
 public record Committed<T>(String id, String sink, long position, List<T> values, List<Long> timestamps, List<String> valueIds,
         Map<Integer, String> rejections) {
-    /** Reports that the target will never take a value, so that the job's policy for failed records applies. Any thread may call it. */
+    /**
+     * Reports that the target will never accept a value, so that the job's policy for failed records applies. Any thread may call
+     * it.
+     */
     public void reject(int index, String reason) {
         rejections.put(Objects.checkIndex(index, values.size()), reason == null || reason.isEmpty() ? "no reason was given" : reason);
     }

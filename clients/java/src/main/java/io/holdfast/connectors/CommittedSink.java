@@ -4,8 +4,8 @@ package io.holdfast.connectors;
 @FunctionalInterface
 public interface CommittedSink<T> {
     /**
-     * Writes a batch. The batch comes again until this method returns, and may come again after a crash. The thread is interrupted
-     * after 10 minutes, or when the program loses its node.
+     * Writes a batch. The batch is redelivered until this method returns, and may be redelivered after a crash. The thread is
+     * interrupted after 10 minutes, or when the program loses its node.
      */
     void write(Committed<T> batch) throws Exception;
 }

@@ -52,7 +52,7 @@ public final class ConnectorSource<T> implements Source<T, Object, Object> {
         return rows;
     }
 
-    /** Returns the source as a plan has it. */
+    /** Returns the source's description for a plan. */
     public io.holdfast.simple.v1.ConnectorSource toProto() {
         return proto.build();
     }

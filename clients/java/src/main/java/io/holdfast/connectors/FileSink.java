@@ -24,12 +24,12 @@ public final class FileSink<T> implements RowSink<T> {
         return setProperty("partition-by", String.join(",", columns));
     }
 
-    /** Sets how long rows wait at most after their checkpoint. The default is 5 minutes. */
+    /** Sets the maximum time that rows wait after their checkpoint. The default is 5 minutes. */
     public FileSink<T> withRolloverInterval(Duration interval) {
         return setProperty("sink.rolling-policy.rollover-interval", Durations.atLeast(0, "the rollover interval", interval) + " ms");
     }
 
-    /** Sets roughly how many bytes of files the waiting rows must make to be written sooner. The default is 128 MiB. */
+    /** Sets roughly how many bytes of output cause the waiting rows to be written sooner. The default is 128 MiB. */
     public FileSink<T> withMaxPartSize(long bytes) {
         return setProperty("sink.rolling-policy.file-size", String.valueOf(bytes));
     }

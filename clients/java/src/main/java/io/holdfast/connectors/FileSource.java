@@ -57,7 +57,7 @@ public final class FileSource<T> implements Source<T, Object, Object> {
         return source.getDeserializer();
     }
 
-    /** Returns the source as a plan has it. */
+    /** Returns the source's description for a plan. */
     public io.holdfast.simple.v1.ConnectorSource toProto() {
         return source.toProto();
     }

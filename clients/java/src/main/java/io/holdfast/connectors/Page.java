@@ -9,7 +9,7 @@ import java.util.Objects;
  *
  * @param cursor where to continue, in at most 2 KiB. If it is null or empty, the cursor stays where it was
  * @param end whether the split has ended, and is never read again
- * @param pause the least time until the next read. Zero means no pause, or one second after an empty page
+ * @param pause the minimum time until the next read. Zero means no pause, or one second after an empty page
  */
 public record Page<T>(List<T> values, String cursor, boolean end, Duration pause) {
     public Page {

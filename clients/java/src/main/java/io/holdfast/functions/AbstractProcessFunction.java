@@ -4,23 +4,23 @@ import io.holdfast.state.*;
 import io.holdfast.time.TimeDomain;
 import io.holdfast.time.TimerService;
 
-/** What process functions share: a context with time and side outputs, and on keyed streams timers. */
+/** The common base of process functions: a context with time and side outputs, and timers on keyed streams. */
 public abstract class AbstractProcessFunction<K, O> extends AbstractRichFunction {
     /** Describes the current value or timer. It is valid only during the call. */
     public abstract class ReadOnlyContext {
-        /** In ms since 1970. */
+        /** Returns the timestamp of the current value or timer, in ms since 1970. */
         public abstract Long timestamp();
 
-        /** The key, on a keyed stream. */
+        /** Returns the current key, on a keyed stream. */
         public abstract K getCurrentKey();
 
-        /** The clocks, and the timers of the key. */
+        /** Returns the service for the clocks and for the timers of the current key. */
         public abstract TimerService timerService();
 
         /** Emits a value to a side output. */
         public abstract <X> void output(OutputTag<X> tag, X value);
 
-        /** A state that was named in {@code broadcast}. */
+        /** Returns a state that was named in {@code broadcast}. */
         public abstract <A, B> ReadOnlyBroadcastState<A, B> getBroadcastState(MapStateDescriptor<A, B> descriptor);
 
         /** As {@link TimerService#currentWatermark}. */
@@ -42,7 +42,7 @@ public abstract class AbstractProcessFunction<K, O> extends AbstractRichFunction
 
     /** The context of a timer. */
     public abstract class OnTimerContext extends Context {
-        /** The clock of the timer. */
+        /** Returns the clock that the timer follows. */
         public abstract TimeDomain timeDomain();
     }
 

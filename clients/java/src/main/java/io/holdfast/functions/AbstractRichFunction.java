@@ -14,7 +14,7 @@ public abstract class AbstractRichFunction implements Function {
         context = runtimeContext;
     }
 
-    /** Where the function runs, and its states. */
+    /** Returns the context that says where the function runs, and provides its states. */
     public RuntimeContext getRuntimeContext() {
         return Objects.requireNonNull(context, "a function has no RuntimeContext before open");
     }

@@ -1,14 +1,14 @@
 package io.holdfast.functions;
 
-/** Folds values into an accumulator, and makes a result of that. */
+/** Folds values into an accumulator, and computes a result from the accumulator. */
 public interface AggregateFunction<I, A, O> extends Function {
-    /** The accumulator of no values. */
+    /** Returns an accumulator that has seen no values. */
     A createAccumulator();
 
-    /** The accumulator with one more value. */
+    /** Returns the accumulator with one more value added. */
     A add(I value, A accumulator);
 
-    /** The result for the values that were added. */
+    /** Returns the result for the values that were added. */
     O getResult(A accumulator);
 
     /** Merges the accumulators of two sessions. Without this method, sessions keep every value until they close. */

@@ -55,7 +55,7 @@ public final class AsyncCache<K, V> {
         return entry.result.copy();
     }
 
-    /** Forgets a key, even if its lookup is still under way. */
+    /** Forgets a key, even if its lookup is still in flight. */
     public synchronized void invalidate(K key) {
         entries.remove(key);
     }

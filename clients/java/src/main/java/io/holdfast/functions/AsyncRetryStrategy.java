@@ -4,10 +4,10 @@ import java.util.Collection;
 
 /** Says which asynchronous calls are repeated, and when. {@link AsyncRetryStrategies} builds one. Subtasks share it. */
 public interface AsyncRetryStrategy<O> {
-    /** Reports whether a call that has been made so many times may be made again. */
+    /** Reports whether a call may be made again after this number of attempts. */
     boolean canRetry(int currentAttempts);
 
-    /** Returns the pause after so many attempts, in ms. */
+    /** Returns the pause after this number of attempts, in ms. */
     long getBackoffTimeMillis(int currentAttempts);
 
     /** Reports whether an outcome calls for a retry. Either the results or the error is null. */

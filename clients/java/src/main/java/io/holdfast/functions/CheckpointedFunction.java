@@ -2,9 +2,9 @@ package io.holdfast.functions;
 
 /** A function with state that belongs to its subtask and not to a key. Its job needs checkpoints. */
 public interface CheckpointedFunction {
-    /** Called before {@code open}: get the operator states here, each time the same. */
+    /** Called before {@code open}. Get the operator states here, and get the same ones every time. */
     void initializeState(FunctionInitializationContext context) throws Exception;
 
-    /** Called at each checkpoint: bring the operator states up to date. */
+    /** Called at each checkpoint. Update the operator states here. */
     void snapshotState(FunctionSnapshotContext context) throws Exception;
 }

@@ -2,9 +2,9 @@ package io.holdfast.functions;
 
 /** A {@link MapFunction} for each of two connected streams. */
 public interface CoMapFunction<A, B, O> extends Function {
-    /** For the first stream. */
+    /** Handles a value of the first stream. */
     O map1(A value) throws Exception;
 
-    /** For the second stream. */
+    /** Handles a value of the second stream. */
     O map2(B value) throws Exception;
 }

@@ -3,7 +3,7 @@ package io.holdfast.functions;
 import java.io.Serializable;
 import java.util.Map;
 
-/** What {@code env.getConfig()} returns: object reuse, and parameters that all functions can read. */
+/** The result of {@code env.getConfig()}. It holds the setting for object reuse, and parameters that all functions can read. */
 public final class ExecutionConfig {
     /** Named text parameters, for {@link RuntimeContext#getGlobalJobParameters}. */
     public static class GlobalJobParameters implements Serializable {
@@ -16,7 +16,7 @@ public final class ExecutionConfig {
     private final java.util.function.BooleanSupplier objectReuse;
     private volatile GlobalJobParameters parameters = new GlobalJobParameters();
 
-    /** Is called by the environment, which keeps the setting. */
+    /** Creates the configuration. Only the environment calls this, and it stores the setting. */
     public ExecutionConfig(java.util.function.Consumer<Boolean> setObjectReuse, java.util.function.BooleanSupplier objectReuse) {
         this.setObjectReuse = setObjectReuse;
         this.objectReuse = objectReuse;

@@ -4,12 +4,12 @@ import io.holdfast.state.OperatorStateStore;
 
 /** Gives a {@link CheckpointedFunction} its states when an attempt starts. */
 public interface FunctionInitializationContext {
-    /** Whether the attempt begins from a checkpoint or a savepoint. */
+    /** Reports whether the attempt begins from a checkpoint or a savepoint. */
     boolean isRestored();
 
-    /** The states of the subtask. */
+    /** Returns the store for the states of the subtask. */
     OperatorStateStore getOperatorStateStore();
 
-    /** The states of keys. */
+    /** Returns the store for keyed states. */
     RuntimeContext getKeyedStateStore();
 }

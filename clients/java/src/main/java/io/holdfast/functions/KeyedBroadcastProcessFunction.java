@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** A process function for a keyed stream, and for another one that every subtask gets. */
+/** A process function for a keyed stream and a broadcast stream. */
 public abstract class KeyedBroadcastProcessFunction<K, A, B, O> extends AbstractProcessFunction<K, O> {
     /** Called for each value of the first stream. */
     public abstract void processElement(A value, ReadOnlyContext ctx, Collector<O> out) throws Exception;

@@ -8,12 +8,12 @@ public class OutputTag<T> {
     private final String id;
     private final TypeInformation<T> type;
 
-    /** For values of any type. */
+    /** Creates a tag for values of any type. */
     public OutputTag(String id) {
         this(id, TypeInformation.ofType(Object.class));
     }
 
-    /** For values of this type. */
+    /** Creates a tag for values of this type. */
     public OutputTag(String id, TypeInformation<T> type) {
         this.id = Objects.requireNonNull(id, "id");
         this.type = type;

@@ -8,7 +8,7 @@ import java.util.*;
 
 /** The arguments of a program by their names, as in Flink: {@code --topic orders --verbose}. */
 public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
-    /** The value of an argument that has none. It is Flink's, since programs see it. */
+    /** The value of an argument that is given without a value. It is the same as in Flink, since programs can see it. */
     private static final String NO_VALUE = "__NO_VALUE_KEY";
 
     private final Map<String, String> values;
@@ -61,7 +61,7 @@ public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
         return new ParameterTool(values);
     }
 
-    /** Returns the parameters of both. Where both have a name, the other's value counts. */
+    /** Returns the parameters of both tools. If both have a name, the other tool's value wins. */
     public ParameterTool mergeWith(ParameterTool other) {
         Map<String, String> both = new HashMap<>(values);
         both.putAll(other.values);
@@ -76,7 +76,7 @@ public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
         return values.size();
     }
 
-    /** Returns the value; null without one. */
+    /** Returns the value, or null if there is none. */
     public String get(String name) {
         return values.get(name);
     }
@@ -85,7 +85,7 @@ public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
         return values.getOrDefault(name, otherwise);
     }
 
-    /** Returns the value, and throws if there is none. So do the methods for other types that take no default. */
+    /** Returns the value, and throws if there is none. The methods for other types that take no default throw too. */
     public String getRequired(String name) {
         if (!has(name)) {
             throw new IllegalArgumentException("the parameter " + name + " is missing: pass --" + name + " VALUE");

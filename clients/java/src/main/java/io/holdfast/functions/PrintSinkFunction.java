@@ -16,7 +16,7 @@ public class PrintSinkFunction<T> extends RichSinkFunction<T> implements Flushab
         this("", stdErr);
     }
 
-    /** The name comes before each line. */
+    /** Creates a sink that writes the name before each line. */
     public PrintSinkFunction(String name, boolean stdErr) {
         printer = new Printer(name, stdErr);
     }

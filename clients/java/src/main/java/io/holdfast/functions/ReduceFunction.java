@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** Makes one value of two: the result so far, and the next value. */
+/** Combines two values into one: the result so far, and the next value. */
 public interface ReduceFunction<T> extends Function {
     T reduce(T value1, T value2) throws Exception;
 }

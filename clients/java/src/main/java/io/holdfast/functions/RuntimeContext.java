@@ -7,25 +7,25 @@ import org.slf4j.LoggerFactory;
 
 /** Tells a function where it runs, and gives it keyed state. State belongs to the key of the current value. */
 public interface RuntimeContext {
-    /** One value for each key. */
+    /** Returns a state with one value for each key. */
     <T> ValueState<T> getState(ValueStateDescriptor<T> descriptor);
 
-    /** A list for each key. */
+    /** Returns a state with a list for each key. */
     <T> ListState<T> getListState(ListStateDescriptor<T> descriptor);
 
-    /** A map for each key. */
+    /** Returns a state with a map for each key. */
     <K, V> MapState<K, V> getMapState(MapStateDescriptor<K, V> descriptor);
 
     /** Returns a state that reduces the values of each key to one. */
     <T> ReducingState<T> getReducingState(ReducingStateDescriptor<T> descriptor);
 
-    /** An accumulator for each key. */
+    /** Returns a state with an accumulator for each key. */
     <I, A, O> AggregatingState<I, O> getAggregatingState(AggregatingStateDescriptor<I, A, O> descriptor);
 
     /** Returns the index of this subtask, from 0. */
     int getIndexOfThisSubtask();
 
-    /** The parallelism of the function. */
+    /** Returns the parallelism of the function. */
     int getNumberOfParallelSubtasks();
 
     /** Returns this context, since Flink 2 asks for the subtask through this method. */
@@ -43,12 +43,12 @@ public interface RuntimeContext {
         return LoggerFactory.getLogger(owner);
     }
 
-    /** What {@code env.getConfig()} returns. */
+    /** Returns the same object as {@code env.getConfig()}. */
     default ExecutionConfig getExecutionConfig() {
         throw new UnsupportedOperationException("this context belongs to no job");
     }
 
-    /** What the program has given to {@link ExecutionConfig#setGlobalJobParameters}. */
+    /** Returns the parameters that the program has passed to {@link ExecutionConfig#setGlobalJobParameters}. */
     default java.util.Map<String, String> getGlobalJobParameters() {
         return getExecutionConfig().getGlobalJobParameters().toMap();
     }

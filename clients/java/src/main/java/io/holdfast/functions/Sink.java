@@ -1,8 +1,8 @@
 package io.holdfast.functions;
 
 /**
- * The type of what {@code sinkTo} takes: a {@link io.holdfast.kafka.KafkaSink}, a {@link io.holdfast.connectors.RowSink}, a
- * {@link PrintSink} or a {@link DiscardingSink}. For a sink of your own, write a {@link io.holdfast.connectors.CommittedSink} or a
+ * The argument of {@code sinkTo}: a {@link io.holdfast.kafka.KafkaSink}, a {@link io.holdfast.connectors.RowSink}, a {@link
+ * PrintSink} or a {@link DiscardingSink}. For a sink of your own, write a {@link io.holdfast.connectors.CommittedSink} or a
  * {@link SinkFunction}.
  */
 public interface Sink<T> {}

@@ -1,13 +1,13 @@
 package io.holdfast.functions;
 
 /**
- * Writes values somewhere; after a restart it may get some again. One that buffers implements {@link java.io.Flushable}, and
- * is flushed after each batch.
+ * Writes values to an external system. After a restart it may get some values again. A function that buffers should implement
+ * {@link java.io.Flushable}, and is then flushed after each batch.
  */
 public interface SinkFunction<T> extends Function {
     /** Gives the time of the current value. */
     interface Context {
-        /** In ms since 1970; null if it is not known. */
+        /** Returns the timestamp in ms since 1970, or null if it is not known. */
         Long timestamp();
     }
 

@@ -1,2 +1,2 @@
-/** What a program implements: the functions of its job, and what they are given. */
+/** The functions that a program implements for its job, and the contexts that they receive. */
 package io.holdfast.functions;

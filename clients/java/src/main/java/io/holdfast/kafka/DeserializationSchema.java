@@ -12,7 +12,7 @@ public interface DeserializationSchema<T> extends Function {
     /** Called in each subtask before the first record. */
     default void open(InitializationContext context) throws Exception {}
 
-    /** The message is null in a tombstone. Returning null leaves the record out. */
+    /** Deserializes a message, which is null for a tombstone. Returning null skips the record. */
     T deserialize(byte[] message) throws IOException;
 
     /** Never called: {@link KafkaSource#setBounded} says where a source ends. */
@@ -20,7 +20,7 @@ public interface DeserializationSchema<T> extends Function {
         return false;
     }
 
-    /** The type of the stream. */
+    /** Returns the type of the stream. */
     default TypeInformation<T> getProducedType() {
         return TypeInformation.ofType(Object.class);
     }

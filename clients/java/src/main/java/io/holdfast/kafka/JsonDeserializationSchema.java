@@ -11,7 +11,7 @@ import java.io.IOException;
  * Reads JSON into the fields, as {@link Types#POJO} does, and leaves tombstones out. In a job with Flink's semantics it uses the
  * setters and refuses unknown properties, as Flink's does.
  *
- * @param mapping no part of the API: use the other constructors
+ * @param mapping not part of the API; use the other constructors
  */
 public record JsonDeserializationSchema<T>(TypeInformation<T> getProducedType, BeanJson mapping) implements DeserializationSchema<T> {
     public JsonDeserializationSchema(Class<T> type) {

@@ -33,7 +33,7 @@ public interface KafkaRecordDeserializationSchema<T> extends Function {
     /** Called for each record. */
     void deserialize(ConsumerRecord<byte[], byte[]> record, Collector<T> out) throws IOException;
 
-    /** The type of the stream. */
+    /** Returns the type of the stream. */
     default TypeInformation<T> getProducedType() {
         return TypeInformation.ofType(Object.class);
     }

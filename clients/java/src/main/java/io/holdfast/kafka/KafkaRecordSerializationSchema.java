@@ -5,16 +5,16 @@ import io.holdfast.runtime.SchemaCalls;
 import java.io.IOException;
 import java.util.Objects;
 
-/** Makes a record of a value. */
+/** Converts a value into a record. */
 public interface KafkaRecordSerializationSchema<T> extends Function {
-    /** Where the serializer runs. */
+    /** Describes the subtask in which the serializer runs. */
     record KafkaSinkContext(int getParallelInstanceId, int getNumberOfParallelInstances) {}
 
     /**
-     * Makes records for one topic, of a schema for values and perhaps one for keys. It is its own builder, and its setters return
-     * copies. In a job with Flink's semantics a call also counts if its result is not used.
+     * Builds records for one topic from a schema for values and an optional schema for keys. It is its own builder, and its
+     * setters return copies. In a job with Flink's semantics, a setter also takes effect if its result is not used.
      *
-     * @param calls no part of the API: the settings if each call counts
+     * @param calls not part of the API; the settings that result if every setter call takes effect
      */
     record Builder<T>(String topic, SerializationSchema<? super T> keys, SerializationSchema<? super T> values, SchemaCalls calls)
             implements KafkaRecordSerializationSchema<T> {
@@ -72,6 +72,6 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
     /** Called in each subtask before the first value. */
     default void open(SerializationSchema.InitializationContext context, KafkaSinkContext sinkContext) throws Exception {}
 
-    /** Returning null leaves the value out. The timestamp is null where the job has no event time. */
+    /** Serializes a value. Returning null skips the value. The timestamp is null if the job has no event time. */
     ProducerRecord<byte[], byte[]> serialize(T element, KafkaSinkContext context, Long timestamp) throws IOException;
 }

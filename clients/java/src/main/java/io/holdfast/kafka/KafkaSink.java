@@ -71,7 +71,7 @@ public final class KafkaSink<T> implements Sink<T> {
         return new KafkaSink<>(settings.build());
     }
 
-    /** Returns a sink with the settings that count in a job. The stream calls it. */
+    /** Returns a sink with the settings that apply in a job. The stream calls it. */
     @SuppressWarnings("unchecked")
     public KafkaSink<T> in(Modes modes) {
         Settings.Snapshot chosen = settings.in(modes, "KafkaSink");
@@ -89,13 +89,13 @@ public final class KafkaSink<T> implements Sink<T> {
         return sink;
     }
 
-    /** A sink for dead letters needs none. */
+    /** Returns the serializer. A sink for dead letters needs none. */
     @SuppressWarnings("unchecked")
     public KafkaRecordSerializationSchema<T> getRecordSerializer() {
         return (KafkaRecordSerializationSchema<T>) Objects.requireNonNull(settings.now().schema(), "setRecordSerializer was not called");
     }
 
-    /** The sink as a plan has it. */
+    /** Returns the sink's description for a plan. */
     public io.holdfast.simple.v1.KafkaSink toProto() {
         io.holdfast.simple.v1.KafkaSink sink = (io.holdfast.simple.v1.KafkaSink) settings.now().proto();
         if (sink.getTopicsCount() == 0) {

@@ -24,7 +24,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         this(new Settings<>(io.holdfast.simple.v1.KafkaSource.newBuilder()));
     }
 
-    /** Reads a topic from the offsets of {@code group.id}, else from where {@code auto.offset.reset} says. */
+    /** Creates a source that starts at the offsets of {@code group.id}, or else where {@code auto.offset.reset} says. */
     public KafkaSource(String topic, DeserializationSchema<T> schema, Properties properties) {
         this();
         setTopics(topic).setValueOnlyDeserializer(schema).setProperties(properties);
@@ -53,13 +53,13 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return this;
     }
 
-    /** All topics whose whole name matches. The nodes read the pattern as RE2, and without its flags. */
+    /** Reads all topics whose whole name matches. The nodes interpret the pattern as RE2, and ignore its flags. */
     public KafkaSource<T> setTopicPattern(Pattern pattern) {
         settings.change().setTopicPattern(pattern.pattern());
         return this;
     }
 
-    /** Where a job without a checkpoint begins. */
+    /** Sets where a job without a checkpoint starts reading. */
     public KafkaSource<T> setStartingOffsets(OffsetsInitializer offsets) {
         settings.change().setStart(offsets.toProto());
         return this;
@@ -97,7 +97,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return setFormat(format, new RowDeserializationSchema<>(type));
     }
 
-    /** As {@link #setFormat(Format, Class)}, for a generic type such as {@code Change<User>}. */
+    /** Like {@link #setFormat(Format, Class)}, for a generic type such as {@code Change<User>}. */
     public KafkaSource<T> setFormat(Format format, TypeHint<T> type) {
         return setFormat(format, new RowDeserializationSchema<>(type));
     }
@@ -123,7 +123,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return new KafkaSource<>(settings.build());
     }
 
-    /** Returns a source with the settings that count in a job. The environment calls it. */
+    /** Returns a source with the settings that apply in a job. The environment calls it. */
     public KafkaSource<T> in(Modes modes) {
         Settings.Snapshot chosen = settings.in(modes, "KafkaSource");
         KafkaSource<T> source = new KafkaSource<>(new Settings<>(((io.holdfast.simple.v1.KafkaSource) chosen.proto()).toBuilder()));
@@ -131,19 +131,19 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return source;
     }
 
-    /** One of the two kinds of schema. */
+    /** Returns the deserializer, which is either of the two kinds of schema. */
     public Function getDeserializer() {
         return Objects.requireNonNull(settings.now().schema(), "neither setValueOnlyDeserializer nor setDeserializer was called");
     }
 
-    /** The source as a plan has it. */
+    /** Returns the source's description for a plan. */
     public io.holdfast.simple.v1.KafkaSource toProto() {
         boolean whole = !(settings.now().schema() instanceof DeserializationSchema<?>);
         return ((io.holdfast.simple.v1.KafkaSource) settings.now().proto()).toBuilder()
                 .setWithKeys(whole).setWithHeaders(whole).setWithPositions(whole).setWithTimestamps(whole).build();
     }
 
-    /** With the defaults of the properties, and with values that are no texts, as numbers often are. */
+    /** Converts properties to strings. It includes their defaults, and values that are not strings, such as numbers. */
     static Map<String, String> texts(Properties properties) {
         Map<String, String> texts = new HashMap<>();
         properties.stringPropertyNames().forEach(name -> texts.put(name, properties.getProperty(name)));

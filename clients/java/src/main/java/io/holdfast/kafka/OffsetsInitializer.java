@@ -5,7 +5,7 @@ import io.holdfast.simple.v1.PartitionOffset;
 import java.util.Locale;
 import java.util.Map;
 
-/** A place in each partition, where a source begins or ends. */
+/** An offset in each partition at which a source begins or ends. */
 public record OffsetsInitializer(Offsets toProto) {
     /** The first record. */
     public static OffsetsInitializer earliest() {
@@ -17,17 +17,17 @@ public record OffsetsInitializer(Offsets toProto) {
         return new OffsetsInitializer(Offsets.newBuilder().setMode("latest-offset").build());
     }
 
-    /** The first record of that time, in ms since 1970, or later. */
+    /** Selects the first record at or after this time, in ms since 1970. */
     public static OffsetsInitializer timestamp(long time) {
         return new OffsetsInitializer(Offsets.newBuilder().setMode("timestamp").setTimestamp(time).build());
     }
 
-    /** The offsets of the source's group, which must have some. */
+    /** Selects the committed offsets of the source's group, which must exist. */
     public static OffsetsInitializer committedOffsets() {
         return committedOffsets(OffsetResetStrategy.NONE);
     }
 
-    /** The offsets of the source's group, else what the strategy says. */
+    /** Selects the committed offsets of the source's group, or else the offsets that the strategy selects. */
     public static OffsetsInitializer committedOffsets(OffsetResetStrategy reset) {
         String strategy = reset.name().toLowerCase(Locale.ROOT);
         return new OffsetsInitializer(Offsets.newBuilder().setMode("group-offsets").setResetStrategy(strategy).build());

@@ -3,7 +3,7 @@ package io.holdfast.kafka;
 import io.holdfast.functions.Function;
 import java.io.IOException;
 
-/** Makes the key or the value of a record. */
+/** Serializes the key or the value of a record. */
 public interface SerializationSchema<T> extends Function {
     /** The argument of {@code open}, which a schema passes on to the schemas that it uses. */
     interface InitializationContext {}

@@ -5,8 +5,8 @@ import io.holdfast.functions.Function;
 import io.holdfast.runtime.Modes;
 
 /**
- * The settings of a source or a sink, which is its own builder: what {@code build} returns shares them with the builder. In Flink it
- * has them as they were at that call, so those are kept too.
+ * The settings of a source or a sink that is its own builder. The object that {@code build} returns shares them with the builder.
+ * In Flink, that object keeps the settings as they were at the call, so a snapshot of those is kept too.
  */
 final class Settings<B extends MessageLite.Builder> {
     /** The settings at one moment. */
@@ -18,7 +18,7 @@ final class Settings<B extends MessageLite.Builder> {
     }
 
     private final Shared<B> shared;
-    /** Null in a builder, and after a setter was called on what {@code build} has returned. */
+    /** The settings at the call of {@code build}. It is null in a builder, and after a setter was called on the built object. */
     private Snapshot built;
 
     Settings(B proto) {
@@ -49,7 +49,7 @@ final class Settings<B extends MessageLite.Builder> {
         return new Snapshot(shared.proto.build(), shared.schema);
     }
 
-    /** Returns the settings that count in a job. */
+    /** Returns the settings that apply in a job. */
     Snapshot in(Modes modes, String kind) {
         return modes.choose(now(), built != null ? built : now(), "the builder of a " + kind + " was changed after build(), which changes "
                 + "the " + kind + " that it has returned too. Use a new builder for each");

@@ -6,7 +6,7 @@ import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.io.IOException;
 
-/** Text in UTF-8. A tombstone is read as an empty text. */
+/** Reads and writes text in UTF-8. A tombstone is read as an empty string. */
 public class SimpleStringSchema implements DeserializationSchema<String>, SerializationSchema<String> {
     @Override
     public String deserialize(byte[] message) {

@@ -1,2 +1,2 @@
-/** Kafka sources and sinks. The nodes read and write the topics; a program only makes values of bytes and bytes of values. */
+/** Kafka sources and sinks. The nodes read and write the topics; a program only converts between bytes and values. */
 package io.holdfast.kafka;

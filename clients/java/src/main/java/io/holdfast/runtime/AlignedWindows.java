@@ -16,7 +16,7 @@ final class AlignedWindows {
     private final long slide;
     private final long offset;
     private final int months;
-    /** The length of a slice, of which each window has a whole number. */
+    /** The length of a slice. Each window consists of a whole number of slices. */
     private final long step;
     private final ZoneId zone;
 
@@ -55,7 +55,10 @@ final class AlignedWindows {
         return windows;
     }
 
-    /** Returns the slice that contains a time. Where the clock is set by whole slices, the hour that comes twice has its slices twice. */
+    /**
+     * Returns the slice that contains a time. If the UTC offset changes by whole slices, the repeated hour has two sets of
+     * slices.
+     */
     TimeWindow slice(long time) {
         long shown = time + ahead(time) - offset;
         if (months == 0 && (zone == ZoneOffset.UTC || step < DAY && isEven(time))) {
@@ -78,7 +81,7 @@ final class AlignedWindows {
         return zone.getRules().getOffset(Instant.ofEpochMilli(time)).getTotalSeconds() * 1000L;
     }
 
-    /** Returns when the clock first shows the start of a slice, or leaves it out. */
+    /** Returns when the local clock first shows the start of a slice, or skips over it. */
     private long begin(long index) {
         long shown = months == 0 ? index * step : LocalDate.of(0, 1, 1).plusMonths(index * months).toEpochDay() * DAY;
         LocalDateTime local = LocalDateTime.ofInstant(Instant.ofEpochMilli(shown + offset), ZoneOffset.UTC);

@@ -13,7 +13,7 @@ public final class AsyncCalls {
     /** The settings of an operator. The strategy is null without retries. */
     public record Spec(long timeoutNanos, AsyncRetryStrategy<?> retry) {}
 
-    /** Either the results or the error is null. */
+    /** The outcome of an attempt. Either the results or the error is null. */
     private record Outcome(Attempt attempt, List<Object> results, Throwable error) {}
 
     /** The call for one record, through all its attempts. Times are those of {@link #now}. */
@@ -52,7 +52,7 @@ public final class AsyncCalls {
         }
     }
 
-    /** How soon a wait notices that the stream has ended. */
+    /** The longest single wait, after which the thread checks whether the stream has ended. */
     private static final long LONGEST_WAIT = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Task task;

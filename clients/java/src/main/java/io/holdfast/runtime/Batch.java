@@ -12,9 +12,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.*;
 
-/** The records of a call, and which of them is in hand. */
+/** The records of a call, and the position of the current record. */
 public final class Batch {
-    /** What bytes that are not UTF-8 are read as. */
+    /** The character that replaces bytes that are not valid UTF-8. */
     private static final char REPLACEMENT = 0xFFFD;
 
     final Call call;
@@ -22,10 +22,10 @@ public final class Batch {
     final ColumnReader values;
     final ColumnReader keys;
     int index;
-    /** The current key as an index into the keys of the call; -1 without one. */
+    /** The index of the current key among the keys of the call, or -1 if there is none. */
     int key = -1;
     long timestamp = Long.MIN_VALUE;
-    /** The current value, if it is a text that would be encoded as the bytes from which it was read. */
+    /** The current value, if it is a string that would be encoded as the same bytes that it was read from. */
     String text;
     private final ColumnReader recordKeys;
     private final ColumnReader rights;
@@ -64,22 +64,22 @@ public final class Batch {
         return key;
     }
 
-    /** The key of a window's result. */
+    /** Returns the key of a window's result. */
     public <K> K recordKey(TypeInformation<K> type) throws IOException {
         return recordKeys.get(index, type);
     }
 
-    /** The right side of a pair; for the fold of a window, its accumulator so far. */
+    /** Returns the right side of a pair or, for the fold of a window, its accumulator so far. */
     public <T> T right(TypeInformation<T> type) throws IOException {
         return rights.get(index, type.asExact());
     }
 
-    /** The window of a result. */
+    /** Returns the window of a result. */
     public TimeWindow window() {
         return new TimeWindow(records.getWindowStarts(index), records.getWindowEnds(index));
     }
 
-    /** The revision that the result of a window is; null for a first result. */
+    /** Returns the revision of a window's result, or null for a first result. */
     public Revision revision() {
         try {
             byte[] bytes = revisions.get(index, Types.BYTES);
@@ -94,7 +94,7 @@ public final class Batch {
         }
     }
 
-    /** The record of a Kafka source, which has this value. */
+    /** Returns the current record of a Kafka source, with this value. */
     public ConsumerRecord<byte[], byte[]> consumerRecord(byte[] value) throws IOException {
         List<byte[]> parts = Objects.requireNonNullElse(headers.get(index, Port.BYTES_LIST), List.of());
         List<Header> all = new ArrayList<>();

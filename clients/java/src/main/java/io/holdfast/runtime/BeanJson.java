@@ -16,8 +16,8 @@ import java.io.Serializable;
 import java.util.Arrays;
 
 /**
- * The mapping of a JSON schema. It goes by getters and setters, as Flink's does, with a mapper of the program or in a job with Flink's
- * semantics. Otherwise it goes by fields, and compares its first results with Flink's, to warn of a difference.
+ * The mapping of a JSON schema. With a mapper of the program, or in a job with Flink's semantics, it uses getters and setters, as
+ * Flink does. Otherwise it uses fields, and compares its first results with Flink's to warn of a difference.
  */
 public final class BeanJson implements Serializable {
     @JsonFormat(shape = JsonFormat.Shape.OBJECT)
@@ -34,11 +34,11 @@ public final class BeanJson implements Serializable {
             .addMixIn(Tuple.class, FlinkTuple.class);
 
     private final SerializableSupplier<ObjectMapper> own;
-    /** Null while the mapping goes by fields. */
+    /** The mapper, or null while the mapping uses fields. */
     private transient ObjectMapper mapper;
     private transient int compared;
 
-    /** The supplier is null for the default mapping. */
+    /** Creates a mapping. The supplier is null for the default mapping. */
     public BeanJson(SerializableSupplier<ObjectMapper> own) {
         this.own = own;
     }
@@ -88,7 +88,7 @@ public final class BeanJson implements Serializable {
                         + "setters, and gives another result. Call env.enableFlinkSemantics() to get Flink's behaviour");
             }
         } catch (Exception e) {
-            compared = COMPARED; // Flink's schema fails for this class, so no program expects a result of it
+            compared = COMPARED; // Flink's schema fails for this class, so no program expects its result
         }
     }
 }

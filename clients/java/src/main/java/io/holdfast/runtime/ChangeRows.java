@@ -51,14 +51,14 @@ public final class ChangeRows {
             former = before.isEmpty() ? null : read(reader.without(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES), before);
         } else {
             absent.removeAll(after.keySet());
-            // A zero in place of a missing value could be taken for the row's former key.
+            // A zero instead of a missing value could be mistaken for the row's former key.
             if (!before.isEmpty() && columns.keySet().stream().allMatch(c -> !columns.get(c).isPrimitive() || hasValue(before, c))) {
                 former = read(reader, before);
             }
         }
         for (String name : absent) {
             if (op == Change.Op.UPDATE && !columns.get(name).isPrimitive() && !columns.get(name).isReferenceType()) {
-                after.put(name, NULL); // else the initial value of a POJO's field would overwrite the column
+                after.put(name, NULL); // otherwise the initial value of a POJO's field would overwrite the column
             }
         }
         return new Change<>(op, KEYS.readValue(event.getOrDefault("key", NULL)), former,

@@ -7,9 +7,9 @@ import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** The rows of a column. One that is absent has null in every row. */
+/** Reads the rows of a column. An absent column has null in every row. */
 final class ColumnReader {
-    /** Finds the array in which a column's data lies, which protobuf shows only to an output. That saves a copy of each call. */
+    /** Finds the array that holds a column's data, which protobuf reveals only to an output. That saves copying each call. */
     private static final class InPlace extends ByteOutput {
         byte[] array;
         int offset;
@@ -36,7 +36,7 @@ final class ColumnReader {
     }
 
     private final Column column;
-    /** Null until a row is read: few functions look at their keys, for example. */
+    /** The column's data, or null until a row is read. For example, few functions look at their keys. */
     private byte[] data;
     private int[] starts;
 
@@ -60,7 +60,7 @@ final class ColumnReader {
         return length < 0 ? null : type.decode(data, starts[row], length);
     }
 
-    /** The bytes of a row; -1 for null. */
+    /** Returns the length of a row in bytes, or -1 for null. */
     int length(int row) {
         return row < column.getLengthsCount() ? column.getLengths(row) : -1;
     }

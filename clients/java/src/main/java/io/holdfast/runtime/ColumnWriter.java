@@ -42,7 +42,7 @@ final class ColumnWriter {
         return rows;
     }
 
-    /** The same for a column that is left out where it has nothing but nulls. */
+    /** Like {@link #take}, for a column that is omitted if it has only nulls. */
     void takeIfUsed(Consumer<Column> to) {
         boolean used = !onlyNulls;
         Column rows = take();

@@ -29,7 +29,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 byte[] message = new byte[stream.available()];
                 CodedInputStream in = UnsafeByteOperations.unsafeWrap(message, 0, stream.readNBytes(message, 0, message.length))
                         .newCodedInput();
-                in.enableAliasing(true); // columns are parts of the message, which nobody changes
+                in.enableAliasing(true); // columns point into the message, which is never modified
                 return parser.parseFrom(in);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
@@ -77,7 +77,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                 .setType(MethodDescriptor.MethodType.BIDI_STREAMING).setFullMethodName("holdfast.simple.v1." + name).build();
     }
 
-    /** Waits for the End; null if the stream breaks or falls silent before. Then closes the functions. */
+    /** Waits for the End, and then closes the functions. Returns null if the stream breaks or falls silent first. */
     End await() throws InterruptedException, ExecutionException {
         try {
             for (long left = 1; left > 0; left = deadline - System.nanoTime()) {
@@ -112,7 +112,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         return instances.values().stream().map(Instance::thread).toList();
     }
 
-    /** Asks for an orderly end. Before the node has said anything there is nothing to wait for. */
+    /** Asks for an orderly end. If the node has not sent anything yet, there is nothing to wait for. */
     void stop() {
         if (greeted) {
             send(RunRequest.newBuilder().setStop(Stop.getDefaultInstance()));
@@ -127,7 +127,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         }
     }
 
-    /** The node's time to answer begins with the connection, which takes long in a JVM that has just started on a busy machine. */
+    /** Starts the node's time to answer only once the connection is ready, which is slow in a new JVM on a busy machine. */
     @Override
     public void onReady() {
         if (!greeted) {
@@ -178,7 +178,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             Task task = newTask(c, references);
             instances.put(c.getInstance(), new Instance(task, thread));
             reporter.probes.put(c.getInstance(), task.probe);
-        } else if (c.getKind() == CallKind.CALL_KIND_SPLITS) { // it belongs to no instance
+        } else if (c.getKind() == CallKind.CALL_KIND_SPLITS) { // this call belongs to no instance
             session.threads("holdfast-splits").newThread(() -> handle(newTask(c, new References()), c)).start();
             return;
         }
@@ -201,7 +201,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         return new Task(session.graph.head(first.getStep()), first.getOpen(), references, a -> send(RunRequest.newBuilder().setAnswer(a)));
     }
 
-    /** Takes the job's committed output from this node, or none if the name is empty. */
+    /** Receives the job's committed output from this node, or stops receiving it if the name is empty. */
     private synchronized void deliverFor(String job) {
         if (!abandoned) {
             session.deliveries.forEach(sink -> sink.follow(job.isEmpty() ? null : new Delivery.Route(channel, address, job)));
@@ -213,7 +213,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             if (!task.abandoned || c.getKind() == CallKind.CALL_KIND_CLOSE) {
                 task.handle(c);
             }
-        } catch (Throwable thrown) { // errors too: the node must not wait for an answer for ever
+        } catch (Throwable thrown) { // errors too, because the node must not wait forever
             Throwable e = thrown instanceof Stage.Passed ? thrown.getCause() : thrown;
             StringWriter stack = new StringWriter();
             e.printStackTrace(new PrintWriter(stack));

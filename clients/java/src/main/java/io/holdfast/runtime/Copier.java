@@ -5,7 +5,7 @@ package io.holdfast.runtime;
  * encoding cannot fail, so a copy can wait to be encoded later or never.
  */
 public interface Copier {
-    /** How much more a copy may take. A copier that cannot copy a value refuses it here. */
+    /** The remaining size budget of a copy. A copier that cannot copy a value refuses it here. */
     final class Room {
         /** Even with six bytes for each character, an encoded value of this size is within all limits. */
         private static final int BYTES = 256 << 10;
@@ -28,7 +28,7 @@ public interface Copier {
             return BYTES - left;
         }
 
-        /** Takes some bytes, and reports whether there were enough. */
+        /** Deducts bytes from the budget, and reports whether there were enough. */
         public boolean take(long bytes) {
             left = bytes > left ? -1 : left - (int) bytes;
             return left >= 0;
@@ -54,6 +54,6 @@ public interface Copier {
         }
     }
 
-    /** Copies a value that is not null. The result does not count if the room is used up afterwards. */
+    /** Copies a value that is not null. The result is invalid if the room is used up afterwards. */
     Object copy(Object value, Room room);
 }

@@ -19,10 +19,10 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
 
-/** Where the nodes are and how to talk to them, by rule 1.1 of docs/protocol.md. */
+/** The addresses of the nodes and the settings for connecting to them, as in rule 1.1 of docs/protocol.md. */
 final class Endpoint {
     private static final String TLS = "HOLDFAST_TLS_";
-    /** How far a node may be ahead. With a fixed window gRPC sends no pings to measure it. */
+    /** How many bytes a node may send ahead. With a fixed window, gRPC sends no pings to measure the connection. */
     private static final int WINDOW_BYTES = 16 << 20;
 
     final Set<String> addresses = new java.util.concurrent.CopyOnWriteArraySet<>();
@@ -84,7 +84,7 @@ final class Endpoint {
         return address.matches("(localhost|127(\\.\\d{1,3}){3}|\\[::1]):\\d+");
     }
 
-    /** Reads the files of TLS anew, since they are rotated. */
+    /** Connects to a node. It reads the TLS files each time, since they may be rotated. */
     ManagedChannel connect(String address) throws IOException, GeneralSecurityException {
         String serverName = variables.get(TLS + "SERVER_NAME");
         boolean unix = address.startsWith("unix:");
@@ -98,12 +98,12 @@ final class Endpoint {
             netty.flowControlWindow(WINDOW_BYTES);
         }
         if (!unix) {
-            channel.proxyDetector(node -> null); // a web proxy of the JVM is not the way to the nodes
+            channel.proxyDetector(node -> null); // the JVM's web proxy must not be used for the nodes
         }
         return channel.directExecutor().disableRetry().maxInboundMessageSize(64 << 20).build();
     }
 
-    /** The token, which is never sent where others could read it. */
+    /** Returns the headers with the token, which is never sent over a connection that others could read. */
     Metadata headers(String address) throws IOException {
         checkToken(address); // the nodes may have named further addresses
         Metadata headers = new Metadata();
@@ -134,7 +134,10 @@ final class Endpoint {
         return NettySslContextChannelCredentials.create(tls.build());
     }
 
-    /** Java reads keys only as PKCS #8 (RFC 5208). That is an RSA or EC key behind the algorithm, which the certificate has. */
+    /**
+     * Converts a key to PKCS #8 (RFC 5208), the only format that Java reads. That is an RSA or EC key preceded by its algorithm,
+     * which is taken from the certificate.
+     */
     static String pkcs8(String pem, byte[] chain) throws GeneralSecurityException {
         java.util.regex.Matcher older = Pattern.compile("-----BEGIN (?:RSA|EC) PRIVATE KEY-----([^-]+)-----END").matcher(pem);
         if (!older.find()) {

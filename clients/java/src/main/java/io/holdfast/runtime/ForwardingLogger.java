@@ -13,7 +13,7 @@ import org.slf4j.helpers.MessageFormatter;
 
 /** Writes to the program's logging library, and keeps the newest lines from INFO up for the node. */
 final class ForwardingLogger extends LegacyAbstractLogger {
-    /** The node cuts a line to less than this, and marks it. */
+    /** The node truncates a line to less than this length, and marks it as truncated. */
     private static final int LINE_LENGTH = 4097;
 
     private final Logger local;

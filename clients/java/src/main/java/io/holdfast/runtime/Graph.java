@@ -17,7 +17,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.function.Supplier;
 
-/** The nodes of a program, and the steps of a plan that it makes of them. */
+/** The nodes of a program, which are compiled into the steps of a plan. */
 public final class Graph {
     public final Timing timing = new Timing(this);
     /** The policy that the program has given the job; null without one. */
@@ -33,13 +33,13 @@ public final class Graph {
     private final List<Node> heads = new ArrayList<>();
     private final Supplier<Modes> settings;
 
-    /** The supplier is asked when the graph is compiled. */
+    /** Creates a graph. The supplier is called when the graph is compiled. */
     public Graph(Supplier<Modes> settings, ExecutionConfig config) {
         this.settings = settings;
         this.config = config;
     }
 
-    /** Adds a node behind those whose output it takes. */
+    /** Adds a node after the nodes whose output it takes. */
     public Node add(Node node) {
         node.graph = this;
         nodes.add(node);
@@ -72,7 +72,7 @@ public final class Graph {
         return node;
     }
 
-    /** Makes the steps. A graph does that once. */
+    /** Builds the steps. A graph does that only once. */
     public List<Step> compile() throws Exception {
         if (nodes.isEmpty()) {
             throw new IllegalStateException("the job has no steps: begin with fromSource or fromData, anew after each execute");
@@ -120,7 +120,7 @@ public final class Graph {
         }
     }
 
-    /** Whether a function can run in the call of the one before it, which saves a round trip for each batch. */
+    /** Reports whether a function can run in the same call as the previous function, which saves a round trip for each batch. */
     private static boolean canFuse(Node node) {
         Node.Edge in = node.input();
         io.holdfast.simple.v1.Function f = node.step.getFunction();
@@ -129,13 +129,14 @@ public final class Graph {
                 || node.async != null || !Objects.equals(node.policy, in.from().policy)) {
             return false;
         }
-        // All output of a step that assigns timestamps moves time. So it has one way through it, which ends at the assigner.
+        // All output of a step that assigns timestamps advances the watermark. So such a step has a single path, which ends at
+        // the assigner.
         for (Node before = in.from(); f.getAssignsTimestamps() && before.function != null; before = before.input().from()) {
             if (before.consumers > 1 || before.input() == null) {
                 return false;
             }
         }
-        // Of the functions that may change what they are given, only one is fused: with object reuse they would share the value.
+        // Only one of the functions that may change their input is fused, because with object reuse they would share the value.
         boolean taken = in.from().links.stream().anyMatch(link -> link.next() != null && !serializes(link.next()));
         return !in.from().head.step.getFunction().getAssignsTimestamps() && (serializes(node) || !taken);
     }

@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Finds keys that are equal by {@code equals} and have different bytes, which makes two keys of them. It remembers the recent ones. */
+/** Detects keys that are equal by {@code equals} but have different bytes, and so count as two keys. It remembers recent keys. */
 final class KeyWatch {
     private static final int REMEMBERED = 4096;
 

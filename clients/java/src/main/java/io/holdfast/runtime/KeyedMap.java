@@ -13,7 +13,9 @@ import java.util.*;
 
 /** A map state. Keys are equal if their bytes are, and come in the order of their bytes, or in that of Flink's RocksDB. */
 final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
-    /** What is known of a key's map. Until it is whole, an entry that is known to be missing has the value null. */
+    /**
+     * The known entries of a key's map. Until the whole map is loaded, an entry that is known to be missing has the value null.
+     */
     private static final class Known {
         final Map<byte[], byte[]> entries;
         boolean whole;
@@ -48,7 +50,9 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
         order = flink ? orderInRocksDb(keyType.name()) : Arrays::compareUnsigned;
     }
 
-    /** Flink writes numbers with their highest byte first, and the length of a text before it. */
+    /**
+     * Returns Flink's order of keys. Flink writes numbers with their highest byte first, and prefixes a string with its length.
+     */
     private static Comparator<byte[]> orderInRocksDb(String keyType) {
         return switch (keyType) {
             case "int64", "float64" -> (a, b) -> Long.compareUnsigned(littleEndian(a), littleEndian(b));
@@ -78,7 +82,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
         return known.entries;
     }
 
-    /** Returns the value of an entry. Of a large map it reads only that entry. */
+    /** Returns the value of an entry. For a large map, it fetches only that entry. */
     private byte[] entry(byte[] mapKey) throws IOException {
         Known known = known();
         int key = task.batch.key();
@@ -106,7 +110,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
         return type.decode(value);
     }
 
-    /** Sets an entry, or removes it. Unchecked, for iterators and entries. */
+    /** Sets or removes an entry. It throws no checked exceptions, so iterators and entries can use it. */
     private void write(K key, V value) {
         try {
             byte[] keyBytes = bytesOf(key);

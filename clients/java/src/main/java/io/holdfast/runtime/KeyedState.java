@@ -4,14 +4,14 @@ import io.holdfast.simple.v1.*;
 import java.io.IOException;
 import java.util.*;
 
-/** A keyed state during a call: what the call has brought, and the changes for the answer. */
+/** A keyed state during a call: the values that came with the call, and the changes for the answer. */
 abstract class KeyedState {
     final Task task;
-    /** Reading counts as writing, for a TTL. */
+    /** Set if a read restarts the TTL. */
     final boolean refreshes;
     ColumnReader brought;
     private final int index;
-    /** The keys whose list or map the call does not have. */
+    /** The keys whose list or map was omitted from the call. */
     private final Set<Integer> leftOut = new HashSet<>();
     private final Changes.Builder changes = Changes.newBuilder();
     private final ColumnWriter values = new ColumnWriter();
@@ -23,10 +23,10 @@ abstract class KeyedState {
         refreshes = task.node.step.getFunction().getStates(index).getTtlRefreshOnRead();
     }
 
-    /** Forgets the call before, and makes room for so many keys. */
+    /** Forgets the previous call, and makes room for this number of keys. */
     abstract void reset(int keys);
 
-    /** The last record of the call is processed. */
+    /** Called after the last record of the call is processed. */
     void end() throws IOException {}
 
     final void begin(Call call) {

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 final class KeyedStates implements RuntimeContext {
     private final Task task;
     private final boolean keyed;
-    /** The index in the task of the function whose context this is. */
+    /** The index, within the task, of the function that this context belongs to. */
     private final int function;
     private final Map<StateDescriptor<?>, KeyedState> known = new java.util.WeakHashMap<>();
     private final Map<Integer, KeyedState> states = new TreeMap<>();
@@ -31,7 +31,7 @@ final class KeyedStates implements RuntimeContext {
         this.keyed = keyed;
     }
 
-    /** Declares the descriptors that a function has in fields: it may ask for their states later than in open. */
+    /** Declares the descriptors that a function holds in fields, because it may ask for their states after open. */
     void declareFields(Object function) throws IllegalAccessException {
         for (Field field : Fields.all(function.getClass()).toList()) {
             if (field.get(function) instanceof StateDescriptor<?> descriptor && !task.has(descriptor.toProto().getName())) {

@@ -14,9 +14,9 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
 
     private final TypeInformation<T> type;
     private final T defaultValue;
-    /** By key; null where nothing was written. */
+    /** The written values by key, with null for keys that were not written. */
     private byte[][] written;
-    /** By key: a copy of the value that no function has; null if the value is not known or cannot be copied. */
+    /** By key, a private copy of the value. It is null if the value is not known or cannot be copied. */
     private Object[] copies;
     private final Copier.Room room = new Copier.Room();
 
@@ -56,7 +56,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
             value = decoded(key);
             copies[key] = written[key] == COPIED ? copies[key] : copyOf(value);
         }
-        // A copy of the default, which a function may change.
+        // Return a copy of the default, because a function may change it.
         return value != null ? value : type.decode(type.encode(defaultValue));
     }
 

@@ -4,7 +4,7 @@ import java.util.*;
 
 /** The step of a {@link LocalRunner} that holds provisional records until they are final. */
 final class LocalFinal implements LocalRunner.LocalStep {
-    /** A record, and the time of the clock at which its wait is over. */
+    /** A record, and the clock time at which its wait ends. */
     private record Held(LocalRunner.Row row, long until) {}
 
     private final LocalRunner runner;

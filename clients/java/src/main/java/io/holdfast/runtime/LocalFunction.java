@@ -121,7 +121,9 @@ final class LocalFunction implements LocalRunner.LocalStep {
         }
     }
 
-    /** Calls the function as its policy says, and returns null if the record is left out. A retry counts its waits, and does not wait. */
+    /**
+     * Calls the function under its policy, and returns null if the record is skipped. A retry adds up its pauses without waiting.
+     */
     private Answer attempt(Call.Builder call) throws Exception {
         long waited = 0;
         for (long wait = 0;; waited += wait) {
@@ -214,7 +216,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
     }
 
     private List<Part> parts(int state, ByteString key) {
-        // Where expired values are seen until they are removed, the helper never removes them.
+        // If expired values are visible until they are removed, the test never removes them.
         long ttl = task.declared.getStates(state).getTtlReturnExpired() ? 0 : task.declared.getStates(state).getTtlMs();
         List<Part> parts = states.computeIfAbsent(List.of(state, key), any -> new ArrayList<>());
         parts.removeIf(part -> ttl > 0 && part.written + ttl <= runner.clock());

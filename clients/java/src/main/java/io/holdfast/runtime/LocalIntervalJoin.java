@@ -9,9 +9,9 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
     private static final class Kept {
         final LocalRunner.Row row;
         final long until;
-        /** Of a left record: the stamps of its pairs, which may be null. */
+        /** For a left record, the stamps of its pairs, which may be null. */
         final Map<Kept, LocalLabel.Stamp> pairs = new HashMap<>();
-        /** Of a left record: the watermark at which it is emitted without a partner, and the stamp of that result. */
+        /** For a left record, the watermark at which it is emitted without a partner, and the stamp of that result. */
         long due;
         LocalLabel.Stamp alone;
 
@@ -49,7 +49,7 @@ final class LocalIntervalJoin implements LocalRunner.LocalStep {
         Kept mine = new Kept(row, runner.strict || provisional ? until : lastPartner);
         mine.due = runner.strict ? until : lastPartner;
         if (mine.due <= runner.watermarks[index] && !runner.strict && !provisional) {
-            // Its partner is probably in the same backlog, so it waits as long as a value of now would.
+            // Its partner is probably in the same backlog, so it waits as long as a value at the current watermark would.
             mine.due = runner.watermarks[index] + Math.max(join.getUpperMs(), 1);
         }
         (argument == 0 ? lefts : rights).add(mine);

@@ -3,15 +3,15 @@ package io.holdfast.runtime;
 import java.util.List;
 
 /**
- * Says that a record of a {@link LocalRunner} follows from a provisional or revised result. A test has no withdrawals on their way: those
- * who keep a record look at its stamp, which is null unless the record can be withdrawn.
+ * Marks a record of a {@link LocalRunner} that derives from a provisional or revised result. A test sends no withdrawals.
+ * Instead, a step that keeps a record checks its stamp, which is null unless the record can be withdrawn.
  */
 record LocalLabel(Stamp stamp, boolean revision) {
     static final LocalLabel PLAIN = new LocalLabel(null, false);
 
-    /** A result that may be withdrawn. Whatever stateless functions make of it has the same stamp. */
+    /** A result that may be withdrawn. The values that stateless functions derive from it have the same stamp. */
     static final class Stamp {
-        /** The results in whose place it comes. */
+        /** The results that this result replaces. */
         final List<Stamp> replaces;
         boolean withdrawn;
 
@@ -29,7 +29,7 @@ record LocalLabel(Stamp stamp, boolean revision) {
         return stamp != null && stamp.withdrawn;
     }
 
-    /** Whether it revises a result that cannot be taken back, and so would be counted twice. */
+    /** Reports whether the record revises a result that cannot be withdrawn, and so would be counted twice. */
     boolean isLate() {
         return revision && stamp == null;
     }

@@ -7,7 +7,9 @@ import io.holdfast.simple.v1.Step;
 import io.holdfast.simple.v1.WindowAssigner;
 import java.util.List;
 
-/** For how many ms after data time has passed them the inputs and the results of each step may still change, as a node works it out. */
+/**
+ * Computes, as a node does, how long the inputs and the results of each step may still change after data time has passed them.
+ */
 final class LocalLags {
     final long[] ofInputs;
     final long[] ofResults;
@@ -44,14 +46,14 @@ final class LocalLags {
         ofResults[index] = step.getWindow().getAllowedLatenessMs() + grace;
     }
 
-    /** Whether a step is a function whose output keeps the stamps of its input. */
+    /** Reports whether a step is a function whose output keeps the stamps of its input. */
     static boolean isStateless(Step step) {
         Function f = step.getFunction();
         return step.hasFunction() && f.getOperatorStatesCount() == 0 && !f.getSnapshots() && f.getCapacity() == 0
                 && step.getInputsList().stream().allMatch(input -> input.getKeyType().isEmpty());
     }
 
-    /** Returns the data time that the test's gives a step. */
+    /** Returns a step's data time, given the test's data time. */
     long dataTime(int index, long time) {
         return time == Long.MAX_VALUE ? time : Math.max(time, Long.MIN_VALUE + ofInputs[index]) - ofInputs[index];
     }

@@ -12,7 +12,7 @@ import java.util.*;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 
-/** Does for a test what a node does for a plan, in memory and with one record at a time. */
+/** Runs a plan for a test as a node would, in memory and one record at a time. */
 public final class LocalRunner {
     /** A record between steps. Only the result of a window has a window and perhaps a revision, and only a pair has a right side. */
     record Row(ByteString key, byte[] value, long time, TimeWindow window, byte[] right, Revision revision, LocalLabel label) {
@@ -29,27 +29,27 @@ public final class LocalRunner {
     interface LocalStep {
         void take(int argument, Row row) throws Exception;
 
-        /** Takes back what has been withdrawn, before the step's time moves. */
+        /** Removes the withdrawn records, before the step's time advances. */
         default void settle() throws Exception {}
 
-        /** Does what is due by the step's watermark and the clock. */
+        /** Fires whatever is due by the step's watermark and the clock. */
         void fire() throws Exception;
     }
 
-    /** What has made records fail that were skipped or became dead letters. */
+    /** The exceptions of the records that were skipped or became dead letters. */
     public final List<Exception> failures = new ArrayList<>();
     final Graph graph;
     final List<Step> steps;
     final boolean strict;
-    /** By step: time passes in one after the other. */
+    /** The watermark of each step. Time advances in one step after another. */
     final long[] watermarks;
     final long[] dataTimes;
     final LocalLags lags;
-    /** The watermark of the step that fires has just risen. */
+    /** Set if the watermark of the firing step has just advanced. */
     boolean risen;
-    /** The label of the record that a function has. */
+    /** The label of the record that a function is processing. */
     LocalLabel label = LocalLabel.PLAIN;
-    /** The current record has changed state or taken several paths, which only a node can undo. */
+    /** Set if the current record has changed state or taken several paths, which only a node can undo. */
     boolean hasEffects;
     private final Map<Integer, LocalStep> running = new TreeMap<>();
     private final List<LocalFunction> functions = new ArrayList<>();
@@ -120,7 +120,7 @@ public final class LocalRunner {
         return values;
     }
 
-    /** Returns what tells whether the record that a function has now is withdrawn later. */
+    /** Returns a supplier that reports whether the current record has been withdrawn since. */
     public BooleanSupplier whetherWithdrawn() {
         return label::isWithdrawn;
     }
@@ -170,9 +170,9 @@ public final class LocalRunner {
         }
     }
 
-    /** Returns the accumulator that the function of a step makes of a list of values. */
+    /** Returns the accumulator that a step's function computes from a list of values. */
     byte[] fold(int step, byte[] values) throws Exception {
-        hasEffects = true; // a node would have left out only the value that fails, when it came
+        hasEffects = true; // a node would have skipped only the failing value, when it arrived
         running.get(step).take(0, new Row(null, values, 0));
         return emitted.value();
     }
@@ -181,7 +181,7 @@ public final class LocalRunner {
         begin(join, new Row(left.key(), left.value(), time, null, right == null ? null : right.value(), null, label));
     }
 
-    /** Emits a record, a window's result or a pair, each of which fails on its own. */
+    /** Emits a record, a window's result or a pair, each of which can fail separately. */
     void begin(int from, Row row) throws Exception {
         boolean before = hasEffects;
         hasEffects = false;

@@ -47,7 +47,7 @@ final class LocalTableJoin implements LocalRunner.LocalStep {
         } else if (!asOf) {
             emit(row, rowOf(row.key(), row.time()), row.label());
         } else if (row.time() > runner.dataTimes[index]) {
-            // Behind the watermark its row may be in the same backlog, so it waits for whichever time moves first.
+            // Behind the watermark, the value's row may be in the same backlog, so it waits until either time advances.
             values.add(new Kept(row, row.time() > watermark || row.label().stamp() != null ? row.time() : watermark + 1));
         }
     }

@@ -11,7 +11,7 @@ import java.util.*;
 
 /** A window or a window join of a {@link LocalRunner}. It keeps every record, and looks at all of them whenever time passes. */
 final class LocalWindows implements LocalRunner.LocalStep {
-    /** A result that a window has given. */
+    /** A result that a window has emitted. */
     private record Emitted(TimeWindow window, LocalLabel.Stamp stamp) {}
 
     /** The records of a key and window, by argument. */
@@ -19,11 +19,11 @@ final class LocalWindows implements LocalRunner.LocalStep {
         ByteString key;
         long start;
         long end;
-        /** The stamp of its result; null while that is still to come. */
+        /** The stamp of the pane's result, or null if the result has not been emitted yet. */
         LocalLabel.Stamp stamp;
-        /** The results that its own replaces. */
+        /** The earlier results that the pane's result replaces. */
         final List<Emitted> earlier = new ArrayList<>();
-        /** The watermark had passed it when it changed. */
+        /** Set if the watermark had already passed the pane when it changed. */
         boolean behind;
         final List<List<LocalRunner.Row>> rows = List.of(new ArrayList<>(), new ArrayList<>());
 
@@ -82,7 +82,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
             late = !add(argument, row, time, time + assigner.getGapMs(), false);
         } else {
             List<TimeWindow> windows = aligned.at(time);
-            // A record in the gap between two windows has none, and only strict time calls it late.
+            // A record in the gap between two windows has no window, and counts as late only in strict time.
             late = !windows.isEmpty() || runner.strict && time + lateness <= runner.dataTimes[index];
             for (TimeWindow window : windows) {
                 late &= !add(argument, row, window.getStart(), window.getEnd(), false);
@@ -103,8 +103,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
     }
 
     /**
-     * Adds a record to its window, which swallows the sessions that it touches. Returns false if that window is given up, unless the record
-     * has been in it before.
+     * Adds a record to its window, which absorbs the sessions that it touches. Returns false if that window has expired, unless
+     * the record was in it before.
      */
     private boolean add(int argument, LocalRunner.Row row, long start, long end, boolean again) {
         boolean sessions = assigner.getGapMs() > 0;
@@ -133,7 +133,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
         panes.stream().filter(Pane::hasWithdrawn).toList().forEach(this::rebuild);
     }
 
-    /** Builds a pane anew from the records that are left. A session may fall apart, and a pane may be gone. */
+    /** Rebuilds a pane from its remaining records. A session may split, and a pane may disappear. */
     private void rebuild(Pane pane) {
         panes.remove(pane);
         long gap = assigner.getGapMs();
@@ -178,7 +178,10 @@ final class LocalWindows implements LocalRunner.LocalStep {
         pane.stamp.takeOver();
     }
 
-    /** Returns records in the order in which a node gives them. Accumulators get them as they come, one slice of time after the other. */
+    /**
+     * Returns records in the order in which a node passes them. Accumulators get them in order of arrival, one slice of time
+     * after another.
+     */
     private List<LocalRunner.Row> ordered(List<LocalRunner.Row> rows) {
         if (!step.getWindow().hasFold()) {
             boolean byArrival = runner.strict || !step.getWindow().getAccumulatorType().isEmpty();

@@ -43,7 +43,7 @@ final class Metrics {
         }
     }
 
-    /** The node leaves out a gauge whose value is NaN. */
+    /** Reads a gauge. The node omits a gauge whose value is NaN. */
     private record Reading(Gauge<?> gauge) implements Readable {
         @Override
         public Metric.Builder read() {
@@ -128,7 +128,7 @@ final class Metrics {
         this.ofTask = ofTask;
     }
 
-    /** Returns the metric of a name, and makes it if there is none. A metric beyond the limits works, but is not kept. */
+    /** Returns the metric with a name, and creates it if necessary. A metric beyond the limits works, but is not reported. */
     private <M extends Readable> M get(Class<M> kind, String group, String name, Supplier<M> make) {
         Readable kept = all.computeIfAbsent(new Name(kind, group, name), any -> admits(group, name) ? make.get() : null);
         return kept != null ? kind.cast(kept) : make.get();

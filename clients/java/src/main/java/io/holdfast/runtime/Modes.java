@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  * @param strictTime {@code pipeline.strict-time}, or {@code flink}
  */
 public record Modes(boolean flink, boolean objectReuse, boolean strictTime) {
-    /** Reads them as the nodes do: from the program, else from the variables, else from the configuration file. */
+    /** Reads the settings as the nodes do: from the program, or else from the variables, or else from the configuration file. */
     public static Modes of(Map<String, String> settings, Map<String, String> variables) {
         boolean flink = isOn("flink-semantics", settings, variables);
         return new Modes(flink, isOn("object-reuse", settings, variables), flink || isOn("strict-time", settings, variables));
@@ -37,8 +37,8 @@ public record Modes(boolean flink, boolean objectReuse, boolean strictTime) {
     }
 
     /**
-     * Chooses between what a released class does and what Flink's class of that name does. Where the two differ in a job without
-     * Flink's semantics, it warns.
+     * Chooses between the behaviour of a released class and that of Flink's class with the same name. It warns if the two differ
+     * in a job without Flink's semantics.
      */
     public <T> T choose(T released, T inFlink, String difference) {
         if (!flink && !released.equals(inFlink)) {

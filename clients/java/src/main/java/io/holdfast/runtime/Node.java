@@ -8,29 +8,32 @@ import io.holdfast.types.TypeInformation;
 import java.util.*;
 import java.util.function.UnaryOperator;
 
-/** One operation of a program: a function, or a step that the nodes do themselves. */
+/** One operation of a program: a function, or a step that the cluster's nodes run themselves. */
 public final class Node {
     /** Gives a value to a function. */
     public interface Logic<F, I, O> {
         void process(F function, I value, Stage<O> stage) throws Exception;
     }
 
-    /** How records find their subtask. The selector and its type are null without keys, the partitioner unless it is custom. */
+    /**
+     * How records are routed to subtasks. The selector and its type are null without keys, and the partitioner is null unless it
+     * is custom.
+     */
     public record Routing(Partitioning partitioning, KeySelector<?, ?> selector, TypeInformation<?> keyType, Partitioner<?> custom) {
         public static final Routing FORWARD = new Routing(Partitioning.PARTITIONING_UNSPECIFIED, null, null, null);
     }
 
-    /** An output of a node: the side output of a tag, or without one the main output. */
+    /** An output of a node: the side output with a tag, or the main output if there is no tag. */
     public record Edge(Node from, String tag, Routing routing) {}
 
-    /** A stream that a node takes. What {@code project} makes of a value is sent in its place, if there is such a function. */
+    /** An input stream of a node. If {@code project} is set, its result is sent instead of each value. */
     public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {
         public Argument {
             type = type == null ? null : type.asExact();
         }
     }
 
-    /** Prepares the copy of a function that is no rich function, such as a schema. */
+    /** Opens the copy of a function that is not a rich function, such as a schema. */
     public interface Opener {
         void open(Object function, Stage<?> stage) throws Exception;
     }
@@ -41,15 +44,15 @@ public final class Node {
     /** The tag of the records that came too late for a window. */
     public static final String LATE = "late";
 
-    /** What the program has said of its step. */
+    /** The program's settings for the node's step. */
     public final Step.Builder step = Step.newBuilder();
-    /** The node whose parallelism it has, unless it has its own. */
+    /** The node whose parallelism this node shares, unless it sets its own. */
     public Node follows;
-    /** Of a window: the function that makes its accumulators, if it has one. */
+    /** For a window, the function that computes its accumulators, if it has one. */
     public Node fold;
-    /** Of a window that keeps one accumulator and has no fold; else null. */
+    /** The settings of a window that keeps one accumulator and has no fold, or else null. */
     public WindowAccumulators.Spec accumulators;
-    /** Of a function whose input is lists of the values that a window has taken: the type of these values; else null. */
+    /** For a function whose input is lists of a window's values, the type of those values. Otherwise null. */
     public TypeInformation<?> elements;
     /** The settings of an asynchronous function; else null. */
     public AsyncCalls.Spec async;
@@ -57,31 +60,31 @@ public final class Node {
     public CommittedSink<?> committed;
     /** For a source of the program, a node outside the plan that has its function and the type of its values; else null. */
     Node source;
-    /** Null for most functions. */
+    /** Opens the function's copy. It is null for most functions. */
     public Opener opener;
-    /** The function neither changes nor keeps its input, and passes it to no other function. It needs no copy. */
+    /** Set if the function neither changes nor keeps its input, and passes it to no other function. It then needs no copy. */
     public boolean onlyReads;
-    /** The function has made its output of bytes, and does not keep it. The next function needs no copy. */
+    /** Set if the function decodes its output from bytes, and does not keep it. The next function then needs no copy. */
     public boolean handsOver;
-    /** The node that the program has made: this one, unless it is a copy for another watermark strategy. */
+    /** The node that the program created. That is this node, unless this is a copy for another watermark strategy. */
     Node original = this;
     Graph graph;
-    /** Null where the policy of the job applies. */
+    /** The node's own policy, or null if the job's policy applies. */
     Policy policy;
     final List<Argument> arguments;
     final List<Link> links = new ArrayList<>();
     Object function;
     List<Logic<?, ?, ?>> logic;
-    /** The first node of its step, the index of that step, and in a first node the number of its outputs. */
+    /** The first node of this node's step, the index of that step and, in a first node, the number of the step's outputs. */
     Node head = this;
     int index;
     int outputs;
     int consumers;
-    /** The type of the keys of a function for the job of another program, which has no edges. */
+    /** The key type of a function that is attached to another program's job, and so has no edges. */
     TypeInformation<?> attachedKeys;
     /** The node that has the uid and the name of the operator to which this one belongs. */
     private Node owner = this;
-    /** Its output is what that operator emits. */
+    /** Set if this node's output is the output of that operator. */
     private boolean emits = true;
     private final String callSite = Program.callSite();
 
@@ -90,7 +93,7 @@ public final class Node {
         arguments.forEach(argument -> argument.edges.forEach(edge -> edge.from.consumers++));
     }
 
-    /** Makes it a function, with the logic for each argument. */
+    /** Makes this node a function, with the logic for each argument. */
     public Node calls(Object code, List<Logic<?, ?, ?>> logicOfArguments) {
         function = Objects.requireNonNull(code, "the function is null");
         logic = logicOfArguments;
@@ -98,7 +101,7 @@ public final class Node {
         return this;
     }
 
-    /** Notes that this node is part of another one's operator, and whether its output is what that operator emits. */
+    /** Notes that this node is part of another node's operator, and whether its output is that operator's output. */
     public void partOf(Node operator, boolean emitsForIt) {
         if (operator != this) {
             owner = operator;
@@ -109,7 +112,7 @@ public final class Node {
         }
     }
 
-    /** Returns the name for people: the operator's uid, its name, the class of its function, or where the program has added it. */
+    /** Returns the name for display: the operator's uid, its name, the class of its function, or the line that added it. */
     String label() {
         String given = owner.step.getUid().isEmpty() ? owner.step.getName() : owner.step.getUid();
         Class<?> type = function.getClass();
@@ -128,12 +131,12 @@ public final class Node {
         return names;
     }
 
-    /** Adds to what the plan says of its function. */
+    /** Adds to the function's description in the plan. */
     public void declare(UnaryOperator<io.holdfast.simple.v1.Function.Builder> change) {
         step.setFunction(change.apply(step.getFunction().toBuilder()));
     }
 
-    /** Gives a policy to the nodes of one operator: this one, and those before it back to the first. */
+    /** Sets the policy for the nodes of one operator, from this node back to the first. */
     public void onError(Policy own, Node first) {
         policy = own;
         step.setOnError(own.declared());
@@ -145,18 +148,18 @@ public final class Node {
         }
     }
 
-    /** Reports whether the policy for this node is a retry that is not meant for the exception. */
+    /** Reports whether this node's policy is a retry that does not cover the exception. */
     boolean declines(Throwable thrown) {
         Policy applying = policy != null ? policy : graph.policy;
         return applying != null && applying.declines(thrown);
     }
 
-    /** The only edge that leads here; null if there are none or several. */
+    /** Returns the only edge that leads here, or null if there are none or several. */
     public Edge input() {
         return arguments.size() == 1 && arguments.get(0).edges.size() == 1 ? arguments.get(0).edges.get(0) : null;
     }
 
-    /** The type of the keys of its calls; null without keys. */
+    /** Returns the key type of the node's calls, or null if they have no keys. */
     TypeInformation<?> keyType() {
         List<Edge> edges = arguments.isEmpty() ? List.of() : arguments.get(0).edges;
         return edges.isEmpty() ? attachedKeys : edges.get(0).routing.keyType;

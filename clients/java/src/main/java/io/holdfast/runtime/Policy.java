@@ -11,10 +11,10 @@ import java.util.stream.Stream;
  * @param retried the exceptions after which a retry applies; empty for all
  */
 public record Policy(RecordErrors declared, List<Class<?>> retried) {
-    /** A chain of causes may be a circle. */
+    /** Limits the search through causes, because a chain of causes may be cyclic. */
     private static final int MOST_CAUSES = 32;
 
-    /** Reports whether this is a retry that is not meant for the exception. */
+    /** Reports whether this is a retry that does not cover the exception. */
     boolean declines(Throwable thrown) {
         return !retried.isEmpty() && Stream.iterate(thrown, Objects::nonNull, Throwable::getCause).limit(MOST_CAUSES)
                 .noneMatch(cause -> retried.stream().anyMatch(type -> type.isInstance(cause)));

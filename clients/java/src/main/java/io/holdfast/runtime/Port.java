@@ -9,7 +9,7 @@ import io.holdfast.types.Types;
 import java.io.IOException;
 import java.util.*;
 
-/** An output of a step: encodes what a function emits, for the step that takes it. */
+/** An output of a step. It encodes the values that a function emits, for the step that takes them. */
 final class Port {
     static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
 
@@ -26,11 +26,11 @@ final class Port {
     private final ColumnWriter keys = new ColumnWriter();
     private final ColumnWriter topics = new ColumnWriter();
     private final ColumnWriter headers = new ColumnWriter();
-    /** Null unless values may stay in the program. */
+    /** The copier for values that may stay in the program, or else null. */
     private final Copier copier;
     private final KeyWatch watch = new KeyWatch();
     private int count;
-    /** So many rows at the beginning have the values of their causes. If all do, the answer needs none. */
+    /** The number of leading rows whose values equal those of their causes. If all rows do, the answer omits the values. */
     private int unchanged;
     private boolean ownTimestamps;
 
@@ -48,7 +48,7 @@ final class Port {
 
     void add(Object value) throws Exception {
         int size = type == null /* for a sink of the nodes */ ? addForSink((ProducerRecord<?, ?>) value) : addValue(value);
-        if (task.batch.index != count || causes.getCausesCount() > 0) { // else there is one row for each record so far
+        if (task.batch.index != count || causes.getCausesCount() > 0) { // otherwise there is one row for each record so far
             while (causes.getCausesCount() < count) {
                 causes.addCauses(causes.getCausesCount());
             }
@@ -58,7 +58,10 @@ final class Port {
         task.grew(size);
     }
 
-    /** All that can fail comes before the first column grows: a function may catch the exception and go on. */
+    /**
+     * Adds a value. Everything that can fail happens before the first column grows, because a function may catch the exception
+     * and continue.
+     */
     private int addValue(Object value) throws Exception {
         boolean kept = unchanged == count && value != null && value == task.batch.text && project == null && (Object) type == Types.STRING;
         byte[] bytes = copier == null ? null : task.references.keep(value, copier);
@@ -93,7 +96,7 @@ final class Port {
         if (keyType != null) {
             keys.add(keyBytes);
         }
-        return (int) size; // a value that is kept counts: it may have to be sent after all
+        return (int) size; // a kept value counts too, because it may have to be sent after all
     }
 
     private int addForSink(ProducerRecord<?, ?> record) throws IOException {
@@ -111,7 +114,7 @@ final class Port {
         return values.add((byte[]) record.value()) + keys.add((byte[]) record.key()) + topics.add(topic) + headers.add(headerBytes);
     }
 
-    /** Moves what was collected into an answer. */
+    /** Moves the collected rows into an answer. */
     void take(Answer.Builder answer) {
         if (count == 0) {
             return;

@@ -8,7 +8,7 @@ import java.io.PrintStream;
 
 /** The sink of {@code print}. It writes a batch of lines at a time. */
 public final class Printer extends RichSinkFunction<byte[]> implements Flushable {
-    /** Makes the line of a value. */
+    /** Formats a value as a line. */
     public static final MapFunction<Object, byte[]> FORMAT = value -> String.valueOf(value).getBytes(UTF_8);
 
     private final String name;

@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /** The times, metrics and samples of the functions of one task. The connection's reporter thread calls charge and report. */
 final class Probe {
     static final int IDLE = -1;
-    /** The node cuts a sample to less than this, and marks it. */
+    /** The node truncates a sample to less than this length, and marks it as truncated. */
     private static final int TEXT_LENGTH = 1025;
     private static final int DEPTH = 3;
 
@@ -28,7 +28,7 @@ final class Probe {
         }
     }
 
-    /** How many more samples the current call wants, by name. Null while nobody looks. */
+    /** How many more samples the current call wants, by name. It is null while nobody peeks. */
     Map<String, Integer> peeks;
     private final List<Sample> samples = new ArrayList<>();
     private final List<Measured> functions = new CopyOnWriteArrayList<>();
@@ -86,7 +86,7 @@ final class Probe {
         return samples;
     }
 
-    /** Returns a value as text, by its fields if its class has no toString. Looking at a value never fails a job. */
+    /** Returns a value as text, by its fields if its class has no toString. Formatting never fails the job. */
     private static String shown(Object value, int depth) {
         try {
             if (value instanceof byte[] bytes) {

@@ -12,7 +12,7 @@ import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 
-/** What a process function is told of the value or current timer. */
+/** The context that a process function gets with the current value or timer. */
 final class ProcessContext extends AbstractProcessFunction<Object, Object>.OnTimerContext implements TimerService {
     /** Contexts are inner classes of functions only so that they have their type arguments. */
     private static final AbstractProcessFunction<Object, Object> OUTER = new AbstractProcessFunction<>() {};

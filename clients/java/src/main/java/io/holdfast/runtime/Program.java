@@ -13,13 +13,13 @@ import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-/** What concerns the process as a whole: its release, its signals and its exit status. */
+/** Handles the process as a whole: its release, its signals and its exit status. */
 public final class Program {
     public static final String VERSION = "0.3.0";
 
     private Program() {}
 
-    /** Returns the name of the machine, or "" if it is unknown. Linux tells it without a look-up in the DNS, which can take long. */
+    /** Returns the name of the machine, or "" if it is unknown. Linux provides it without a DNS lookup, which can be slow. */
     static String host() {
         try {
             Path file = Path.of("/proc/sys/kernel/hostname");
@@ -51,7 +51,7 @@ public final class Program {
         }
     }
 
-    /** A hash of the jar, or of the classes in the directory, of the code that has called the client. */
+    /** Returns a hash of the jar, or of the class directory, that contains the code that has called the client. */
     static String release() throws IOException, GeneralSecurityException, URISyntaxException {
         CodeSource code = caller().getProtectionDomain().getCodeSource();
         // Classes in a jar within a jar have no file of their own.
@@ -67,8 +67,9 @@ public final class Program {
     }
 
     /**
-     * In the main thread, has the first SIGTERM or SIGINT run {@code stop}, until the result is closed. A shutdown hook would
-     * not let main end by itself. The JDK's class for signals is named by reflection, since javac always warns of it.
+     * Makes the first SIGTERM or SIGINT run {@code stop}, until the result is closed. It works only in the main thread. A
+     * shutdown hook would not let main end by itself. The JDK's signal class is accessed by reflection, since javac always warns
+     * about it.
      */
     public static AutoCloseable onSignal(Runnable stop) throws ReflectiveOperationException {
         if (!isMainThread() || ModuleLayer.boot().findModule("jdk.unsupported").isEmpty()) {

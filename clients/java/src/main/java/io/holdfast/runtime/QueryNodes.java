@@ -83,7 +83,7 @@ public final class QueryNodes {
             if (!RETRIED.contains(reply.status.getCode()) || tooOld == addresses.size()) {
                 throw reply.failure();
             }
-            cause = cause == null || reply.reason != null ? reply : cause; // a node says more than a broken connection
+            cause = cause == null || reply.reason != null ? reply : cause; // a node's error is more informative than a broken connection
             current = at + 1;
             disconnect(addresses.get(at));
             if ((tries + 1) % addresses.size() == 0) {

@@ -10,10 +10,10 @@ import java.util.List;
  * All tasks of an attempt share one instance, and one thread.
  */
 final class References {
-    /** A reference is this byte, with which neither JSON nor a tag begins, and an index of three bytes. */
+    /** A reference is this byte, which never starts JSON or a tag, followed by a three-byte index. */
     private static final byte MARK = -1;
     static final int BYTES = 4;
-    /** Further values of a round are encoded, so that the node's limits for memory apply to them. */
+    /** Beyond this many bytes, the values of a round are encoded, so that the node's memory limits apply to them. */
     private static final int ROUND_BYTES = 32 << 20;
     private static final int VALUE_OVERHEAD = 32;
 
@@ -44,8 +44,8 @@ final class References {
     }
 
     /**
-     * Returns a type that also reads references. A window may send one reference several times, so with {@code again} each reading
-     * gives a new copy. Otherwise the reader gets the value that was kept.
+     * Returns a type that also reads references. A window may send one reference several times, so with {@code again} each read
+     * returns a new copy. Otherwise the reader gets the value that was kept.
      */
     @SuppressWarnings("unchecked")
     <T> TypeInformation<T> reading(TypeInformation<T> type, boolean again) {

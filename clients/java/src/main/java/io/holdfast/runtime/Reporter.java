@@ -10,10 +10,10 @@ import java.util.function.Consumer;
 
 /** Samples the tasks of one stream, and answers the node's requests for reports. It has a thread, because gauges are user code. */
 final class Reporter {
-    /** A prime number does not keep step with timers of user code. */
+    /** A prime number, so that sampling does not keep step with timers of user code. */
     private static final int SAMPLE_EVERY_MS = 23;
 
-    /** By the numbers of their instances. */
+    /** The probes by the numbers of their instances. */
     final Map<Integer, Probe> probes = new ConcurrentHashMap<>();
     private final BlockingQueue<Log> logLines;
     private final ScheduledExecutorService thread;

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Base64;
 
-/** Writes bytes in base64, with the escape by which a sink tells them from text (rule S25). */
+/** Writes bytes in base64, with the escape that lets a sink distinguish them from text (rule S25). */
 final class RowBytes extends SimpleModule {
     static final RowBytes MODULE = new RowBytes();
 

@@ -13,11 +13,11 @@ import java.util.regex.Pattern;
 public final class RowEncoder {
     /** The key of a row that was taken out of a change, and so has Debezium's forms. */
     private static final byte[] CHANGE_MARK = "\"change\"".getBytes(StandardCharsets.UTF_8);
-    /** What Debezium puts into the columns of a deleted row that the database has not logged. */
+    /** The placeholder values that Debezium puts into the columns of a deleted row that the database has not logged. */
     private static final Pattern FILLER = Pattern.compile("null|false|\"?(\\[]|\\{}|[-0.:]*)\"?|\"1970-01-01.*\"");
 
     private final boolean text;
-    /** The columns by which changes become upserts and deletes. Without any, a change is written as a row of its own. */
+    /** The key columns by which changes become upserts and deletes. If there are none, each change is written as a row. */
     private final List<String> key;
 
     public RowEncoder(ConnectorSink sink) {

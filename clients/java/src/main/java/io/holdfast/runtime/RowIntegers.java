@@ -11,7 +11,7 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.Set;
 
-/** Lets an integer take a whole float such as 4.0. Jackson's own setting for that would also cut 4.5. */
+/** Lets an integer field accept a whole float such as 4.0. Jackson's own setting for that would also truncate 4.5. */
 final class RowIntegers extends SimpleModule {
     static final RowIntegers MODULE = new RowIntegers();
 

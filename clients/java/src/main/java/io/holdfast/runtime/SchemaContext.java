@@ -5,7 +5,9 @@ import io.holdfast.kafka.SerializationSchema;
 
 /** What {@code open} of a schema gets from a job. */
 public record SchemaContext(Modes modes) implements DeserializationSchema.InitializationContext, SerializationSchema.InitializationContext {
-    /** Reports whether a schema is to behave as Flink's. It is where a program opens it by hand, as tests for Flink do. */
+    /**
+     * Reports whether a schema must behave like Flink's. That is so if a program opens it by hand, as tests written for Flink do.
+     */
     public static boolean asksForFlink(Object context) {
         return !(context instanceof SchemaContext ofJob) || ofJob.modes.flink();
     }

@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs a plan on one stream after the other, until a node says that the program ends. */
+/** Runs a plan on one stream after another, until a node says that the program must end. */
 public final class Session {
     private static final Logger LOG = LoggerFactory.getLogger("io.holdfast");
     private static final End STOPPED = End.newBuilder().setExitStatus(1).setReason("STOPPED")
@@ -38,7 +38,7 @@ public final class Session {
         endpoint = new Endpoint(environment);
     }
 
-    /** Completes the plan by the graph and the environment, and runs it. */
+    /** Completes the plan from the graph and the environment, and runs it. */
     public End run(Plan.Builder plan) throws Exception {
         plan.addAllSteps(graph.compile()).setClient("holdfast-java " + Program.VERSION).setRelease(Program.release());
         plan.setHost(Program.host()).setPid((int) ProcessHandle.current().pid()).setReports(true);
@@ -80,7 +80,7 @@ public final class Session {
                     complained = false;
                     pause = 0;
                     if (endpoint.addresses.iterator().next().startsWith("unix:")) {
-                        break; // every stream begins at the node beside the program
+                        break; // every stream starts at the local node
                     }
                 }
             }
@@ -152,7 +152,7 @@ public final class Session {
         }
         Path path = Path.of(file);
         try {
-            // The file is always empty, so anything else at its path is somebody else's.
+            // The readiness file is always empty, so anything else at its path belongs to somebody else.
             if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)
                     && (!Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS) || Files.size(path) > 0)) {
                 LOG.warn(

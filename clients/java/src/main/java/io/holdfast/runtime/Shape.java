@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 public final class Shape {
     private static final Set<Class<?>> SCALARS = Set.of(String.class, Long.class, Integer.class, Short.class, Byte.class, Double.class,
             Float.class, Boolean.class, Character.class, java.math.BigDecimal.class, java.math.BigInteger.class, UUID.class);
-    /** The fields of these classes of the JDK are no part of the content. */
+    /** The fields of these JDK classes are only caches, and are not part of the content. */
     private static final Set<Class<?>> CACHES_ONLY = Set.of(AbstractList.class, AbstractMap.class);
     private static final ClassValue<Shape> OF_CLASSES = new ClassValue<>() {
         @Override
@@ -26,13 +26,13 @@ public final class Shape {
     public final List<Field> fields;
     /** Whether the class belongs to the JDK, whose fields are closed to reflection. */
     public final boolean ofJdk;
-    /** Whether {@link #allFields} is the whole content. It is not if the class extends one of the JDK that has fields. */
+    /** Whether {@link #allFields} is the whole content. It is not if the class extends a JDK class that has fields. */
     public final boolean open;
     private final Class<?> type;
     /** The canonical constructor of a record, else the one without arguments; null if there is none. */
     private final Constructor<?> constructor;
     private volatile Constructor<?> blank;
-    /** Takes a new instance and an original, and assigns all fields. Null until the first copy. */
+    /** A handle that copies all fields from an original to a new instance. It is null until the first copy. */
     private volatile MethodHandle assign;
 
     private Shape(Class<?> type) {
@@ -84,7 +84,7 @@ public final class Shape {
         return lookup.unreflectConstructor(constructor);
     }
 
-    /** Makes a record of its components, or without any an instance of another class. */
+    /** Creates a record from its components, or an instance of another class if there are no components. */
     public Object construct(Object... components) throws ReflectiveOperationException {
         return constructor != null ? constructor.newInstance(components) : allocate();
     }
@@ -123,8 +123,9 @@ public final class Shape {
     }
 
     /**
-     * Returns the class in which a collection or a map arrives. That is its own, except for those that no program can construct,
-     * such as {@code List.of()}, views, anonymous classes and the lists of protobuf: they arrive as the usual list, set or map.
+     * Returns the class that a collection or a map has after decoding. That is its own class, unless no program can construct
+     * that class, as with {@code List.of()}, views, anonymous classes and protobuf's lists. Those are decoded as the usual list,
+     * set or map.
      */
     public Class<?> arrivesAs() {
         if (constructor != null && !type.isAnonymousClass() && !type.getName().startsWith("com.google.protobuf.")) {
@@ -137,10 +138,10 @@ public final class Shape {
         return ArrayList.class;
     }
 
-    /** Reports whether a collection or a map of this class has kept its class if it arrives as the other one. */
+    /** Reports whether a collection or a map of this class counts as unchanged if it is decoded as the other class. */
     public boolean mayArriveAs(Class<?> other) {
         if (EnumSet.class.isAssignableFrom(type) || type == EnumMap.class) {
-            return false; // they can be made again from their elements
+            return false; // they can be rebuilt from their elements
         }
         return arrivesAs().isAssignableFrom(other) || arrivesAs() != type && other == HashSet.class && arrivesAs() == LinkedHashSet.class;
     }

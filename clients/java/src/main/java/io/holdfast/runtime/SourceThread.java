@@ -19,7 +19,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
     private record Emitted(byte[] value, long timestamp) {}
 
     private static final int PAGE_BYTES = 1 << 20;
-    /** A page grows beyond its usual size until a poll gets the checkpoint lock. */
+    /** The size limit of a page. A page grows beyond its usual size until a poll gets the checkpoint lock. */
     private static final int MOST_PAGE_BYTES = 64 << 20;
     private static final int VALUE_OVERHEAD = 48;
     private static final int CURSOR_BYTES = 2 << 10;
@@ -41,7 +41,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
     private List<Emitted> page = new ArrayList<>();
     private long bytes;
     private int limit;
-    /** A poll waits for the checkpoint lock, so the function must be let through to where it releases that lock. */
+    /** Set while a poll waits for the checkpoint lock. The function must then be allowed to run until it releases that lock. */
     private boolean cutting;
     private boolean ended;
     private boolean cancelled;
@@ -121,7 +121,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
         }
     }
 
-    /** Java's locks are not fair, so a function that is about to take the lock first gives way to a poll. */
+    /** Returns the checkpoint lock. Java's locks are not fair, so the function first yields to a waiting poll. */
     @Override
     public Object getCheckpointLock() {
         if (Thread.currentThread() == thread) {
@@ -149,7 +149,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
         }
     }
 
-    /** Gives the reader what the function has emitted, and returns the cursor after it. */
+    /** Passes the function's emitted values to the reader, and returns the cursor after them. */
     Polled poll(int wanted) throws Exception {
         boolean hasState = function instanceof CheckpointedFunction;
         synchronized (monitor) {

@@ -6,7 +6,7 @@ import io.holdfast.time.SerializableTimestampAssigner;
 import java.util.Objects;
 import java.util.Set;
 
-/** The copy of one function within a task, and what it puts out to. */
+/** The copy of one function within a task, with the outputs that it emits to. */
 public final class Stage<O> implements Collector<O> {
     /** Carries a checked exception of a later function through {@code collect}. */
     static final class Passed extends RuntimeException {
@@ -25,7 +25,7 @@ public final class Stage<O> implements Collector<O> {
     private final Target[] targets;
     private final ProcessContext context;
     private final Probe probe;
-    /** Its index among the functions of the task. */
+    /** The stage's index among the functions of the task. */
     private final int index;
     private final Set<String> peekNames;
 
@@ -53,7 +53,7 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
-    /** Opens the functions behind this one first, as they are the first to be needed. */
+    /** Opens the function. It opens the downstream functions first, because they are needed first. */
     void open() throws Exception {
         for (Target target : targets) {
             if (target.next != null) {
@@ -111,14 +111,14 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
-    /** Shows a value to whoever peeks at this function. */
+    /** Samples a value if a user peeks at this function. */
     void sample(Object value) {
         if (probe.peeks != null) {
             probe.sample(peekNames, value, task.batch.index);
         }
     }
 
-    /** Puts a value out with the time that the assigner gives it. */
+    /** Emits a value with the timestamp that the assigner gives it. */
     public void collect(O value, SerializableTimestampAssigner<O> assigner) {
         long ofRecord = task.batch.timestamp;
         task.batch.timestamp = assigner.extractTimestamp(value, ofRecord);
@@ -126,7 +126,7 @@ public final class Stage<O> implements Collector<O> {
         task.batch.timestamp = ofRecord;
     }
 
-    /** The context, as any process function wants it. */
+    /** Returns the context, with the type arguments that any process function expects. */
     @SuppressWarnings("unchecked")
     public <K> AbstractProcessFunction<K, O>.OnTimerContext context() {
         return (AbstractProcessFunction<K, O>.OnTimerContext) (Object) context;

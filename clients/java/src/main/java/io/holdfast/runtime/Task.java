@@ -23,7 +23,7 @@ final class Task {
     static final int ROW_BYTES = 3 << 20;
     /** The largest value of state. The node checks the lower limits of some backends and kinds of state. */
     static final int STATE_BYTES = 16 << 20;
-    /** More than the numbers of a row take. */
+    /** An upper bound on the bytes that a row takes in addition to its data. */
     private static final int ROW_OVERHEAD = 40;
 
     final Node node;
@@ -36,7 +36,7 @@ final class Task {
     final OperatorStates operatorStates;
     final References references;
     Batch batch = new Batch(Call.getDefaultInstance());
-    /** The stream is gone, and with it whoever wants the rest of the batch. */
+    /** Set if the stream has ended, so that nobody needs the rest of the batch. */
     volatile boolean abandoned;
     /** The node's reply to a read. */
     final BlockingQueue<Found> found = new LinkedBlockingQueue<>();
@@ -46,13 +46,13 @@ final class Task {
     private final Consumer<Answer> answers;
     /** By argument: the type of its values, which may also read references. */
     private final TypeInformation<?>[] types;
-    /** Null unless the step is a window. */
+    /** The accumulators of a window, or null for other steps. */
     private WindowAccumulators accumulators;
-    /** Null unless the step is a source of the program. */
+    /** The reader of a source of the program, or null for other steps. */
     private final SourceReader source;
     private int size;
 
-    /** Without anybody to answer it only finds out which states the function has. */
+    /** Creates a task. Without a receiver for its answers, it only finds out which states the function has. */
     Task(Node node, Open open, References references, Consumer<Answer> answers) {
         this.references = references;
         this.node = node;
@@ -65,7 +65,10 @@ final class Task {
         types = node.arguments.stream().map(this::typeOf).toArray(TypeInformation<?>[]::new);
     }
 
-    /** Only the program's own output can have references: bytes from elsewhere must not be taken for one. */
+    /**
+     * Returns the type of an argument. Only the program's own output can have references, and other bytes must not be mistaken
+     * for one.
+     */
     private TypeInformation<?> typeOf(Node.Argument argument) {
         if (node.elements != null) {
             return references.reading(node.elements.asExact(), true).asList();
@@ -112,9 +115,9 @@ final class Task {
         }
     }
 
-    /** Answers a call, or throws what the program's code has thrown, with the record still in hand. */
+    /** Answers a call. If the program's code throws, this rethrows the exception, and the failed record stays current. */
     void handle(Call call) throws Exception {
-        take(Answer.newBuilder()); // what a call that failed has left
+        take(Answer.newBuilder()); // discards the leftovers of a failed call
         batch = new Batch(call);
         probe.begin(call);
         references.enter(call.getRound());
@@ -177,7 +180,7 @@ final class Task {
         }
     }
 
-    /** Tells whether the current record must wait for a timer that an earlier record of this call has set (rule S11). */
+    /** Reports whether the current record must wait for a timer that an earlier record of this call has set (rule S11). */
     private boolean isBehindTimer() {
         return firstTimers != null && batch.timestamp > firstTimers[batch.key()] && batch.timestamp > batch.call.getWatermark();
     }
@@ -214,7 +217,7 @@ final class Task {
 
     void timer(TimerOperation operation, long time) {
         int key = batch.key();
-        if (declared.getTimers()) { // else there is no onTimer to call
+        if (declared.getTimers()) { // otherwise there is no onTimer to call
             timers.addKeyIndexes(key).addTimes(time).addOperations(operation);
             grew(0);
         }
@@ -223,7 +226,9 @@ final class Task {
         }
     }
 
-    /** Asks the node for a list or map that the call has left out, or for an entry of it, and waits for the reply (rule S22). */
+    /**
+     * Asks the node for a list or map that was omitted from the call, or for an entry of it, and waits for the reply (rule S22).
+     */
     Found read(Read.Builder read) throws IOException {
         answers.accept(Answer.newBuilder().setId(batch.call.getId()).setRead(read).build());
         // The reply must be taken even after an interrupt, or the next read would get it.
@@ -273,7 +278,7 @@ final class Task {
         return answer;
     }
 
-    /** Finds a state among those of the step, or while states are declared adds it. */
+    /** Returns the index of a state among the step's states. While states are being declared, it adds a new state. */
     int indexOf(io.holdfast.simple.v1.State state, boolean keyed) {
         io.holdfast.simple.v1.Function now = node.step.getFunction();
         List<io.holdfast.simple.v1.State> states = keyed ? now.getStatesList() : now.getOperatorStatesList();

@@ -7,11 +7,11 @@ import io.holdfast.simple.v1.Watermarks;
 import java.util.*;
 
 /**
- * Fits watermark strategies to sources. A program may assign timestamps anywhere behind functions without state, but it is the source
- * that makes the watermarks: of one strategy, and of timestamps that are assigned in its own subtasks.
+ * Assigns watermark strategies to sources. A program may assign timestamps anywhere after stateless functions, but only the
+ * source generates watermarks. It uses a single strategy, and timestamps that are assigned in its own subtasks.
  */
 public final class Timing {
-    /** What the strategies of a source have brought so far. */
+    /** The strategies that a source has been given so far. */
     private static final class Told {
         boolean assigns;
         Watermarks watermarks;
@@ -28,8 +28,9 @@ public final class Timing {
     }
 
     /**
-     * Gives a strategy to the source of a node, and returns the node behind which its assigner belongs. Where the source has another
-     * strategy, that is a copy of the node, behind a second reading of the source. The watermarks are null for the defaults.
+     * Gives a strategy to the source of a node, and returns the node after which its assigner belongs. If the source already has
+     * another strategy, the result is a copy of the node that follows a second reader of the source. The watermarks are null for
+     * the defaults.
      */
     public Node tell(Node node, Watermarks watermarks, boolean assigns, Modes modes) {
         Node source = sourceOf(node);
@@ -68,7 +69,10 @@ public final class Timing {
         return node.input() != null && node.step.hasFunction() ? sourceOf(node.input().from()) : node;
     }
 
-    /** Copies the way from the source to a node. Of the assigners on it, only the last is kept, and none if another one follows. */
+    /**
+     * Copies the path from the source to a node. It keeps only the last assigner on that path, or none if another assigner
+     * follows.
+     */
     private Node copy(Node node, boolean assignerFollows, String suffix) {
         copied.add(node);
         boolean assigns = node.step.getFunction().getAssignsTimestamps();

@@ -15,7 +15,7 @@ final class Values {
         Object copy(Object value, Values run) throws ReflectiveOperationException;
     }
 
-    /** Ends a copy that has gone so deep that the value may refer to itself. */
+    /** Aborts a copy that is nested so deeply that the value may be cyclic. */
     private static final class TooDeep extends RuntimeException {
         TooDeep() {
             super(null, null, false, false);
@@ -24,7 +24,10 @@ final class Values {
 
     private static final int TREE_DEPTH = 32;
     private static final Copier SAME = (value, run) -> value;
-    /** Classes that cannot change, or that stand for something outside the value. Named as texts, since Avro is optional. */
+    /**
+     * Classes that are immutable, or that stand for something outside the value. They are named by strings, since Avro is
+     * optional.
+     */
     private static final Set<String> NEVER_COPIED = Set.of("java.lang.Enum", "java.lang.Class", "java.lang.Throwable", "java.lang.Thread",
             "java.lang.ClassLoader", "java.net.URI", "java.net.URL", "java.net.InetAddress", "java.io.File", "java.nio.charset.Charset",
             "java.util.Locale", "java.util.Currency", "java.util.regex.Pattern", "java.util.OptionalInt", "java.util.OptionalLong",
@@ -37,7 +40,7 @@ final class Values {
         }
     };
 
-    /** The copies so far by their originals; null while the value is taken for a tree, which is much cheaper. */
+    /** The copies so far, by their originals. It is null while the value is assumed to be a tree, which is much cheaper. */
     private final Map<Object, Object> copies;
     private int depth;
 
@@ -191,7 +194,7 @@ final class Values {
         return copy;
     }
 
-    /** Makes an empty collection or map with the class and the comparator of the value, as far as there is a way to. */
+    /** Makes an empty collection or map with the class and the comparator of the value, if that is possible. */
     private static Object emptyLike(Object value) throws ReflectiveOperationException {
         if (value.getClass() == ArrayList.class) {
             return new ArrayList<>(((List<?>) value).size());

@@ -6,13 +6,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.helpers.NOPLogger;
 
-/** Reports what makes a result differ from what the program's author expects. Each text is logged once in a process. */
+/**
+ * Warns about anything that makes a result differ from what the program's author expects. Each text is logged once per process.
+ */
 public final class Warnings {
     private static final Set<String> GIVEN = ConcurrentHashMap.newKeySet();
 
     private Warnings() {}
 
-    /** Logs a text, which must not contain values of records: their number has no bound. */
+    /** Logs a text once. It must not contain values of records, or the number of remembered texts would have no limit. */
     public static void once(String text) {
         if (!GIVEN.add(text)) {
             return;

@@ -12,7 +12,7 @@ public final class WindowAccumulators {
         A add(A accumulator, T value) throws Exception;
     }
 
-    /** What a window adds its values with, and the type of its accumulators. */
+    /** The function with which a window adds its values, and the type of its accumulators. */
     public record Spec(Adder<?, ?> adder, TypeInformation<?> type) {}
 
     /** Stands for an accumulator to which a value could not be added. */
@@ -69,7 +69,7 @@ public final class WindowAccumulators {
                         Object sum = adder.add(accumulators[i] != null ? accumulators[i] : stored.get(i, type), given);
                         accumulators[i] = sum != null ? sum : FAILED;
                     }
-                } catch (Exception e) { // the node stores the values instead, and the exception comes again with the window's result
+                } catch (Exception e) { // the node stores the values instead, and the exception recurs with the window's result
                     accumulators[i] = FAILED;
                 }
             }
@@ -86,7 +86,7 @@ public final class WindowAccumulators {
         return value == null || valueType.copier() == null ? null : room.copy(valueType.copier(), value);
     }
 
-    /** Returns null for an accumulator that is large, or might not come back as it is. */
+    /** Encodes an accumulator. Returns null if it is large, or might not be restored exactly. */
     private byte[] encoded(Object accumulator) {
         try {
             if (accumulator == FAILED || type.copier() != null && room.copy(type.copier(), accumulator) == null) {
@@ -99,7 +99,7 @@ public final class WindowAccumulators {
         }
     }
 
-    /** Moves what was collected into an answer. */
+    /** Moves the collected accumulators into an answer. */
     void take(Answer.Builder answer) {
         if (changes.getKeyIndexesCount() > 0) {
             answer.addChanges(changes.setValues(rows.take()).build());

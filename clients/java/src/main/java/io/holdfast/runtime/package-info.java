@@ -1,2 +1,2 @@
-/** The client's side of the simple mode, which DESIGN.md describes. No part of the API: it may change in any release. */
+/** The client's side of the simple mode, which DESIGN.md describes. It is not part of the API, and may change in any release. */
 package io.holdfast.runtime;

@@ -1,8 +1,8 @@
 package io.holdfast.state;
 
-/** For each key, what its values are folded into. */
+/** A state that folds the values of each key into an accumulator. */
 public interface AggregatingState<I, O> extends State {
-    /** The result so far; null without any value. */
+    /** Returns the result so far, or null if no value was added. */
     O get() throws Exception;
 
     /** Folds one more value in. */

@@ -3,9 +3,9 @@ package io.holdfast.state;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A list for each key, or one of a subtask. No element is null. */
+/** A list for each key, or a list that belongs to a subtask. No element may be null. */
 public interface ListState<T> extends State {
-    /** The elements, in the order in which they were added. */
+    /** Returns the elements, in the order in which they were added. */
     Iterable<T> get() throws Exception;
 
     /** Appends an element. */

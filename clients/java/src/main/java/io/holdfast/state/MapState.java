@@ -10,7 +10,7 @@ public interface MapState<K, V> extends State, ReadOnlyBroadcastState<K, V> {
     /** Removes the entry of a key. */
     void remove(K key) throws Exception;
 
-    /** The entries. {@code Iterator.remove} and {@code Entry.setValue} change the state. */
+    /** Returns the entries. {@code Iterator.remove} and {@code Entry.setValue} change the state. */
     Collection<Map.Entry<K, V>> entries() throws Exception;
 
     /** Sets several values. */
@@ -25,17 +25,17 @@ public interface MapState<K, V> extends State, ReadOnlyBroadcastState<K, V> {
         return entries().iterator();
     }
 
-    /** The keys as they are now. */
+    /** Returns a snapshot of the keys. */
     default Iterable<K> keys() throws Exception {
         return entries().stream().map(Map.Entry::getKey).toList();
     }
 
-    /** The values as they are now. */
+    /** Returns a snapshot of the values. */
     default Iterable<V> values() throws Exception {
         return entries().stream().map(Map.Entry::getValue).toList();
     }
 
-    /** Whether there is no entry. */
+    /** Reports whether the map has no entries. */
     default boolean isEmpty() throws Exception {
         return entries().isEmpty();
     }

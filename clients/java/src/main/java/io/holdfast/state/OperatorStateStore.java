@@ -5,9 +5,9 @@ public interface OperatorStateStore {
     /** Returns a list whose elements are redistributed when the parallelism changes. */
     <T> ListState<T> getListState(ListStateDescriptor<T> descriptor);
 
-    /** A list that has the elements of all subtasks after a restore. */
+    /** Returns a list that has the elements of all subtasks after a restore. */
     <T> ListState<T> getUnionListState(ListStateDescriptor<T> descriptor);
 
-    /** A map that is the same in all subtasks. */
+    /** Returns a map that is the same in all subtasks. */
     <K, V> BroadcastState<K, V> getBroadcastState(MapStateDescriptor<K, V> descriptor);
 }

@@ -4,14 +4,14 @@ import java.util.Map;
 
 /** A map that can be read. */
 public interface ReadOnlyBroadcastState<K, V> {
-    /** The value; null without one. */
+    /** Returns the value of a key, or null if there is none. */
     V get(K key) throws Exception;
 
-    /** Whether the key has a value. */
+    /** Reports whether the key has a value. */
     default boolean contains(K key) throws Exception {
         return get(key) != null;
     }
 
-    /** The entries, which must not be changed. */
+    /** Returns the entries, which must not be changed. */
     Iterable<Map.Entry<K, V>> immutableEntries() throws Exception;
 }

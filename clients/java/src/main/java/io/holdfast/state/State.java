@@ -1,6 +1,6 @@
 package io.holdfast.state;
 
-/** What all states can do. */
+/** The methods that all states have. */
 public interface State {
     /** Removes the content. For a keyed state, that is the content for the current key. */
     void clear();

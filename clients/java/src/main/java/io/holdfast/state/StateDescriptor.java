@@ -15,18 +15,18 @@ public abstract class StateDescriptor<T> {
         this.type = type;
     }
 
-    /** Lets values expire; elements of a list and entries of a map do so one by one. */
+    /** Lets values expire. Elements of a list and entries of a map expire individually. */
     public synchronized void enableTimeToLive(StateTtlConfig ttl) {
         declaration.mergeFrom(ttl.declaration);
         ttlInFlink = ttl.build().asInFlink.build();
     }
 
-    /** The state as a plan declares it. */
+    /** Returns the state's declaration for a plan. */
     public synchronized io.holdfast.simple.v1.State toProto() {
         return declaration.build();
     }
 
-    /** The state as the plan of a job with these settings declares it. */
+    /** Returns the state's declaration for the plan of a job with these settings. */
     public synchronized io.holdfast.simple.v1.State toProto(Modes modes) {
         return ttlInFlink == null ? toProto() : modes.choose(toProto(),
                 declaration.clone().clearTtlRefreshOnRead().clearTtlReturnExpired().mergeFrom(ttlInFlink).build(),
@@ -34,7 +34,7 @@ public abstract class StateDescriptor<T> {
                         + "which was not used. Chain the calls, or declare the variable as StateTtlConfig.Builder");
     }
 
-    /** The type of the value, of the elements of a list, or of the values of a map. */
+    /** Returns the type of the value, of the elements of a list, or of the values of a map. */
     public TypeInformation<T> getType() {
         return type;
     }

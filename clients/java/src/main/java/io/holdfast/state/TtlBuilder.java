@@ -11,15 +11,18 @@ import java.time.Duration;
  */
 public interface TtlBuilder {
     /**
-     * Builds a {@link StateTtlConfig}, and changes itself as Flink's does. Its methods take an {@code Enum}, so that those of
-     * StateTtlConfig, which return copies, overload them: the declared type of a variable chooses between the two.
+     * Builds a {@link StateTtlConfig}, and changes itself as Flink's builder does. Its methods take an {@code Enum}, so that the
+     * methods of StateTtlConfig, which return copies, overload them. The declared type of a variable chooses between the two.
      */
     class Builder {
-        /** What the settings are if each call counts, also one whose result is not used. Copies of one builder share it. */
+        /**
+         * The settings that result if every call takes effect, even one whose result is not used. Copies of one builder share
+         * them.
+         */
         final State.Builder asInFlink;
         State declaration;
 
-        /** Writing renews a value, and one that has expired is never seen. */
+        /** Creates a builder with the defaults: writing a value renews it, and an expired value is never returned. */
         public Builder(Duration ttl) {
             declaration = State.newBuilder().setTtlMs(Durations.positive("a time to live", ttl)).build();
             asInFlink = declaration.toBuilder();
@@ -56,17 +59,17 @@ public interface TtlBuilder {
             return setStateVisibility(StateTtlConfig.StateVisibility.ReturnExpiredIfNotCleanedUp);
         }
 
-        /** Has no effect: the nodes always remove what has expired. */
+        /** Has no effect, because the nodes always remove expired values. */
         public Builder cleanupFullSnapshot() {
             return this;
         }
 
-        /** Has no effect: the nodes always remove what has expired. */
+        /** Has no effect, because the nodes always remove expired values. */
         public Builder cleanupIncrementally(int cleanupSize, boolean runCleanupForEveryRecord) {
             return this;
         }
 
-        /** Has no effect: the nodes always remove what has expired. */
+        /** Has no effect, because the nodes always remove expired values. */
         public Builder cleanupInRocksdbCompactFilter(long queryTimeAfterNumEntries) {
             return this;
         }

@@ -4,7 +4,7 @@ import java.io.IOException;
 
 /** One value for each key. */
 public interface ValueState<T> extends State {
-    /** The value; without one the descriptor's default, or null. */
+    /** Returns the value or, if there is none, the descriptor's default or null. */
     T value() throws IOException;
 
     /** Sets the value. Null clears it. */

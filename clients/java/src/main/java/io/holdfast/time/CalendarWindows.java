@@ -7,12 +7,15 @@ public interface CalendarWindows {
     /** Weeks begin on Monday, and quarters in January, April, July and October. */
     enum Unit { WEEK, MONTH, QUARTER, YEAR }
 
-    /** They begin at midnight. */
+    /** Returns windows that begin at midnight. */
     static WindowAssigner of(Unit unit) {
         return of(unit, Duration.ZERO);
     }
 
-    /** An offset shifts them on the clock of their zone: weeks by any duration, and the others by less than 28 days into the future. */
+    /**
+     * Returns windows that are shifted by an offset in local time: weeks by any duration, and the others by less than 28 days
+     * into the future.
+     */
     static WindowAssigner of(Unit unit, Duration offset) {
         return switch (unit) {
             case WEEK -> WindowAssigner.weeks(offset);

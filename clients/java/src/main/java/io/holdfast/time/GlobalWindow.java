@@ -1,6 +1,6 @@
 package io.holdfast.time;
 
-/** A window of a count, which has no end in time. */
+/** A count window, which has no end in time. */
 public record GlobalWindow() implements Window {
     @Override
     public long maxTimestamp() {

@@ -2,9 +2,9 @@ package io.holdfast.time;
 
 import java.time.Duration;
 
-/** Sessions, by the clock of the nodes. */
+/** Session windows by the clock of the nodes. */
 public interface ProcessingTimeSessionWindows {
-    /** One ends when its key has had no record for so long. */
+    /** Returns sessions that end when their key has had no record for the gap. */
     static WindowAssigner withGap(Duration gap) {
         return WindowAssigner.sessions(gap, true);
     }

@@ -8,7 +8,8 @@ import java.util.List;
  * Marks a window's result that replaces an earlier one. The clock or idleness had closed the window, and then more of its records
  * came in order. A job in strict time has no revisions. docs/time.md explains them.
  *
- * @param replaces of a session, the sessions whose results it replaces; empty for other windows, where it replaces that of its own
+ * @param replaces for a session, the sessions whose results it replaces. It is empty for other windows, whose revisions
+ *     replace their own earlier result
  */
 public record Revision(List<TimeWindow> replaces) {
     /** Returns the revision that a window function is called for, given the function's collector; null for a first result. */

@@ -2,14 +2,14 @@ package io.holdfast.time;
 
 import java.time.Duration;
 
-/** Windows that overlap, by the clock of the nodes. */
+/** Overlapping windows by the clock of the nodes. */
 public interface SlidingProcessingTimeWindows {
-    /** One begins at each multiple of the slide since 1970. */
+    /** Returns windows that start at each multiple of the slide since 1970. */
     static WindowAssigner of(Duration size, Duration slide) {
         return of(size, slide, Duration.ZERO);
     }
 
-    /** They begin later by the offset. */
+    /** Returns windows whose starts are shifted by the offset. */
     static WindowAssigner of(Duration size, Duration slide, Duration offset) {
         return WindowAssigner.sliding(size, slide, offset, true);
     }

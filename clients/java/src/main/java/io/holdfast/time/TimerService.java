@@ -11,10 +11,10 @@ public interface TimerService {
     /** Returns the time at which the nodes sent the current batch. */
     long currentProcessingTime();
 
-    /** Has {@code onTimer} called once the watermark reaches the time. */
+    /** Sets a timer that calls {@code onTimer} once the watermark reaches the time. */
     void registerEventTimeTimer(long time);
 
-    /** Has {@code onTimer} called once the clock reaches the time. */
+    /** Sets a timer that calls {@code onTimer} once the clock reaches the time. */
     void registerProcessingTimeTimer(long time);
 
     /** Deletes the timer, if there is one. */

@@ -7,21 +7,24 @@ import java.time.Duration;
 /**
  * Says how a source derives event time and watermarks from its records.
  *
- * @param watermarks what the plan has; null for the defaults
- * @param assigner null where the times of the Kafka records count
+ * @param watermarks the settings for the plan, or null for the defaults
+ * @param assigner null if the timestamps of the Kafka records are used
  */
 public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampAssigner<T> assigner) {
-    /** For jobs without event time. If the job has windows or timers after all, records may be 5 seconds late. */
+    /**
+     * Returns the strategy for jobs without event time. If the job has windows or timers after all, records may be 5 seconds
+     * late.
+     */
     public static <T> WatermarkStrategy<T> noWatermarks() {
         return new WatermarkStrategy<>(null, null);
     }
 
-    /** For records that come in the order of their times. */
+    /** Returns a strategy for records that arrive in the order of their timestamps. */
     public static <T> WatermarkStrategy<T> forMonotonousTimestamps() {
         return forBoundedOutOfOrderness(Duration.ZERO);
     }
 
-    /** For records that may be up to this much older than an earlier record. */
+    /** Returns a strategy for records that may be up to this much older than an earlier record. */
     public static <T> WatermarkStrategy<T> forBoundedOutOfOrderness(Duration bound) {
         long millis = Durations.atLeast(0, "the out-of-orderness", bound);
         return new WatermarkStrategy<>(Watermarks.newBuilder().setOutOfOrdernessMs(millis).build(), null);
@@ -47,7 +50,7 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
         return with(change().setNeverQuiet(quiet == null).setQuietMs(quiet == null ? 0 : Durations.positive("quiet", quiet)));
     }
 
-    /** A source that is ahead of the slowest of its group by more than the drift waits. */
+    /** Makes a source wait while it is more than the drift ahead of the slowest source in its group. */
     public WatermarkStrategy<T> withWatermarkAlignment(String group, Duration maxDrift) {
         return with(change().setAlignmentGroup(group).setMaxDriftMs(Durations.positive("the drift", maxDrift)));
     }

@@ -2,6 +2,6 @@ package io.holdfast.time;
 
 /** A window of time or of a count. */
 public interface Window {
-    /** The last millisecond that belongs to it. */
+    /** Returns the last millisecond of the window. */
     long maxTimestamp();
 }

@@ -6,7 +6,7 @@ import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
 
-/** Says which windows of time there are. {@link TumblingEventTimeWindows} and its siblings make one. */
+/** Defines time windows. {@link TumblingEventTimeWindows} and similar classes create one. */
 public record WindowAssigner(io.holdfast.simple.v1.WindowAssigner toProto) {
     static WindowAssigner sliding(Duration size, Duration slide, Duration offset, boolean processingTime) {
         return new WindowAssigner(io.holdfast.simple.v1.WindowAssigner.newBuilder().setProcessingTime(processingTime)
@@ -34,12 +34,15 @@ public record WindowAssigner(io.holdfast.simple.v1.WindowAssigner toProto) {
                 .setGapMs(Durations.positive("the gap between sessions", gap)).build());
     }
 
-    /** Windows that begin by the clock of a zone, such as Europe/Berlin or +08:00, and not by UTC. */
+    /** Returns windows that follow the local time of a zone, such as Europe/Berlin or +08:00, instead of UTC. */
     public WindowAssigner in(ZoneId zone) {
         return new WindowAssigner(toProto.toBuilder().setTimeZone(zone.getId()).build());
     }
 
-    /** Returns the windows as nodes take them. A fixed zone becomes an offset, or for months a name such as UTC+08:00. */
+    /**
+     * Returns the windows in the form that the nodes accept. A fixed zone becomes an offset, or for months a name such as
+     * UTC+08:00.
+     */
     @Override
     public io.holdfast.simple.v1.WindowAssigner toProto() {
         String zone = toProto.getTimeZone();

@@ -17,12 +17,12 @@ import org.apache.avro.specific.SpecificRecord;
 public final class Avro {
     private Avro() {}
 
-    /** Records of a schema. */
+    /** Returns the type for generic records of a schema. */
     public static TypeInformation<GenericRecord> generic(Schema schema, Schema... earlier) {
         return of(GenericData.get(), schema, earlier);
     }
 
-    /** Records of a generated class. */
+    /** Returns the type for records of a generated class. */
     public static <T extends SpecificRecord> TypeInformation<T> specific(Class<T> type, Schema... earlier) {
         return ofClass(type, earlier);
     }

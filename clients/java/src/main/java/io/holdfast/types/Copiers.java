@@ -25,7 +25,7 @@ final class Copiers {
     private static final int MOST_FIELDS = 256;
     private static final MethodHandles.Lookup LOOKUP = MethodHandles.lookup();
 
-    /** The copiers of the classes that have been looked at. One that contains itself finds null here. */
+    /** The copiers of the classes seen so far. A recursive class finds null here while its copier is being built. */
     private final Map<JavaType, Copier> begun = new HashMap<>();
 
     private Copiers() {}
@@ -137,7 +137,7 @@ final class Copiers {
                     return value.getClass() == type && room.take(bytes) ? (Object) copy.invokeExact(value, room) : room.refuse();
                 } catch (Error e) {
                     throw e;
-                } catch (Throwable e) { // a constructor has thrown it, and will do so again when the value is decoded
+                } catch (Throwable e) { // a constructor has thrown this, and will do so again when the value is decoded
                     return room.refuse();
                 }
             });

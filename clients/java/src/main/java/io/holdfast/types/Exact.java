@@ -18,16 +18,19 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * JSON that has the class of every part of a value, and ignores Jackson's annotations. Null, texts, booleans, longs, doubles and
- * fields of the type int are themselves. Anything else is an array: the name of the class, then a content or a list of elements, then
- * an object with the fields.
+ * A JSON encoding that records the class of every part of a value, and ignores Jackson's annotations. Null, strings, booleans,
+ * longs, doubles and int fields are written as they are. Anything else is an array: the name of the class, then its content or a
+ * list of its elements, then an object with its fields.
  */
 final class Exact {
-    /** How a class is written as a text, and read. */
+    /** How a class is written as a string, and read back. */
     private record Text(Function<Object, String> write, Function<String, Object> read) {}
 
     private static final int MOST_DEPTH = 200;
-    /** The classes of the JDK that Jackson would change. By name, since a program may run without the module java.sql. */
+    /**
+     * The JDK classes that Jackson would not restore exactly. They are keyed by name, since a program may run without the module
+     * java.sql.
+     */
     private static final Map<String, Text> TEXTS = Map.of(
             "java.time.ZonedDateTime", new Text(String::valueOf, ZonedDateTime::parse),
             "java.time.ZoneRegion", new Text(String::valueOf, ZoneId::of),
@@ -39,7 +42,7 @@ final class Exact {
 
     private Exact() {}
 
-    /** Returns the JSON of a value, or throws the {@link Loss} that names a part for which there is none. */
+    /** Returns the JSON of a value, or throws a {@link Loss} that names the part that cannot be encoded. */
     static byte[] encode(Object value) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (JsonGenerator out = Json.MAPPER.createGenerator(bytes)) {
@@ -58,7 +61,7 @@ final class Exact {
         }
     }
 
-    /** Returns the elements of a collection, an array or an Optional, or the keys and values of a map or an entry in turns. */
+    /** Returns the elements of a collection, an array or an Optional, or the keys and values of a map or an entry alternately. */
     static List<?> partsOf(Object value) {
         if (value instanceof Map<?, ?> map) {
             return map.entrySet().stream().flatMap(entry -> Stream.of(entry.getKey(), entry.getValue())).toList();
@@ -169,7 +172,7 @@ final class Exact {
         out.writeEndObject();
     }
 
-    /** A field that one of a subclass hides is named with its class. */
+    /** Returns the name of a field. A field that a subclass hides is qualified with its class. */
     private static String nameOf(Field field, List<Field> all) {
         for (Field other : all) {
             if (other.getName().equals(field.getName())) {
@@ -261,7 +264,7 @@ final class Exact {
         }
         Object value = type == EnumMap.class ? new EnumMap(((Enum) parts.get(0)).getDeclaringClass()) : ofFields(type, fields);
         if (Loss.between(new ArrayList<>(parts), new ArrayList<>(partsOf(value))) == null) {
-            return value; // its fields have brought the content, and it may be immutable
+            return value; // its fields already hold the content, and it may be immutable
         } else if (value instanceof Map map) {
             map.clear(); // the constructor may have added entries
             for (int i = 0; i < parts.size(); i += 2) {

@@ -6,14 +6,14 @@ import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-/** Reads and writes a field of a tuple or POJO by its name. A number or a text is its own field f0. */
+/** Reads and writes a field of a tuple or POJO by its name. For a number or a string, the field f0 is the value itself. */
 public final class Fields {
     private static final List<String> POSITIONS = List.of("f0", "f1", "f2", "f3");
     private static final Map<Class<?>, Map<String, Field>> OF_CLASSES = new ConcurrentHashMap<>();
 
     private Fields() {}
 
-    /** The name of a position in a tuple. */
+    /** Returns the name of the field at a position in a tuple. */
     public static String at(int position) {
         return position < POSITIONS.size() ? POSITIONS.get(position) : "f" + position;
     }
@@ -27,7 +27,7 @@ public final class Fields {
         return isItself(of, name) ? of : read(find(of.getClass(), name), of);
     }
 
-    /** Sets the field, and returns the value that has it. For a record that is a new one. */
+    /** Sets the field, and returns the object that has it. For a record, that is a new instance. */
     public static Object set(Object of, String name, Object value) {
         int dot = name.indexOf('.');
         if (dot >= 0) {
@@ -66,7 +66,7 @@ public final class Fields {
                         .orElseThrow(() -> new IllegalArgumentException(type.getName() + " has no field " + name)));
     }
 
-    /** The fields of a class and of its superclasses that reflection may use. */
+    /** Returns the fields of a class and of its superclasses that reflection may use. */
     public static Stream<Field> all(Class<?> type) {
         return Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass)
                 .flatMap(each -> Arrays.stream(each.getDeclaredFields())).filter(Field::trySetAccessible);

@@ -1,11 +1,11 @@
 package io.holdfast.types;
 
-/** What an encoding does with a value that plain JSON would not give back as it was. */
+/** How an encoding treats a value that plain JSON would not restore exactly. */
 enum Form {
-    /** Adds what is missing, in a form that only Java reads. */
+    /** Adds the missing information, in a form that only Java reads. */
     EXACT,
     /** Writes plain JSON and warns: for keys, whose bytes must never change, and for other programs. */
     PLAIN,
-    /** Writes plain JSON without a look at the value, and refuses a value whose class does not tell its whole type. */
+    /** Writes plain JSON without checking the value, and rejects a value whose class does not determine its whole type. */
     UNCHECKED
 }

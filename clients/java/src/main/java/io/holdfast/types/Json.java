@@ -21,7 +21,7 @@ import java.util.*;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Values as JSON of their fields. A class of its own, so that programs without JSON never load Jackson. */
+/** Encodes values as JSON of their fields. This is a separate class, so that programs without JSON never load Jackson. */
 final class Json {
     static final ObjectMapper MAPPER = JsonMapper.builder()
             .visibility(PropertyAccessor.ALL, JsonAutoDetect.Visibility.NONE)
@@ -68,9 +68,9 @@ final class Json {
 
     private final ObjectReader reader;
     private final Predicate<Object> plain;
-    /** Null until the first copy: many types never need one. */
+    /** The copier, or null until the first copy. Many types never need one. */
     private volatile Copier copier;
-    /** Null until the first value. */
+    /** The fast codec, or null until the first value. */
     private volatile QuickJson quick;
 
     private Json(JavaType type) {
@@ -169,7 +169,9 @@ final class Json {
         return marked ? Exact.decode(data, at + MARK.length, length - MARK.length) : read(data, at, length);
     }
 
-    /** A generic class with these arguments. Where JSON cannot hold one of them, the values are tagged instead. */
+    /**
+     * Returns the type of a generic class with these arguments. If JSON cannot hold one of them, the values are tagged instead.
+     */
     static <T> TypeInformation<T> of(Class<?> generic, TypeInformation<?>... arguments) {
         if (Arrays.stream(arguments).anyMatch(argument -> argument.javaType == null)) {
             return TypeInformation.ofType(Object.class);

@@ -8,7 +8,10 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 
-/** The bytes of JSON that {@link QuickJson} reads or writes. It knows only the usual forms, and throws {@link #UNUSUAL} for all others. */
+/**
+ * The bytes of JSON that {@link QuickJson} reads or writes. It handles only the usual forms, and throws {@link #UNUSUAL} for all
+ * others.
+ */
 final class JsonText {
     /** Says that Jackson must handle this value. It may be valid or not. */
     static final class Unusual extends RuntimeException {
@@ -37,17 +40,17 @@ final class JsonText {
     private int at;
     private final int end;
     private int depth;
-    /** The digits that were read since it was set to 0, as a number. */
+    /** The digits that were read since this field was last set to 0, as a number. */
     private long digits;
 
-    /** Makes a text to read. */
+    /** Creates a text for reading. */
     JsonText(byte[] data, int at, int length) {
         this.data = data;
         this.at = at;
         end = at + length;
     }
 
-    /** Makes a text to write. */
+    /** Creates a text for writing. */
     JsonText(int capacity) {
         this(new byte[capacity], 0, 0);
     }
@@ -107,7 +110,7 @@ final class JsonText {
         return !ends(close);
     }
 
-    /** Takes what follows a member, and reports whether there is another. */
+    /** Consumes the separator after a member, and reports whether another member follows. */
     boolean more(char close) {
         if (take(',')) {
             return true;
@@ -130,7 +133,7 @@ final class JsonText {
         return false;
     }
 
-    /** Whoever reads on refuses a fraction or an exponent after it. */
+    /** Reads a long. The code that reads on rejects a fraction or an exponent after it. */
     long readLong() {
         boolean negative = take('-');
         digits = 0;

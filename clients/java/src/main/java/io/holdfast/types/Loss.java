@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.lang.reflect.Field;
 import java.util.*;
 
-/** Says which part of a value does not come back from its bytes as it was. The message has classes and fields, and no content. */
+/** Says which part of a value is not restored exactly from its bytes. The message names classes and fields, but no content. */
 final class Loss extends IOException {
     private static final int TREE_DEPTH = 32;
 
@@ -30,7 +30,7 @@ final class Loss extends IOException {
 
     @Override
     public synchronized Throwable fillInStackTrace() {
-        return this; // most are only the reason to write a value in the exact form
+        return this; // most losses only cause a value to be written in the exact form
     }
 
     void warn(Object value, Form form) {
@@ -45,7 +45,7 @@ final class Loss extends IOException {
     }
 
     private static final class Comparison {
-        /** Null until the value is so deep that it may refer to itself. */
+        /** The objects seen so far. It is null until the value is nested so deeply that it may be cyclic. */
         private Set<Object> seen;
 
         Loss of(Object sent, Object arrived, int depth) {

@@ -14,8 +14,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Makes quick tests of whether plain JSON gives a value of a declared type back as it was. A test may say no where that is so:
- * the value is then read back and compared, which only takes longer.
+ * Builds quick tests of whether plain JSON restores a value of a declared type exactly. A test may give a false negative. The
+ * value is then decoded and compared, which only takes longer.
  */
 final class Plain {
     private static final Predicate<Object> ALWAYS = value -> true;
@@ -24,7 +24,7 @@ final class Plain {
             OffsetDateTime.class, Duration.class, Period.class);
     static final Set<Class<?>> MAP_KEYS = Set.of(String.class, Long.class, Integer.class, UUID.class);
 
-    /** The tests of the classes that are being looked at, for those that contain themselves. */
+    /** The tests of the classes that are being examined, for recursive classes. */
     private final Map<JavaType, Predicate<Object>> begun = new HashMap<>();
 
     private Plain() {}

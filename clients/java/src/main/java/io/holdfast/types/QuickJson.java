@@ -24,7 +24,7 @@ import java.util.function.Function;
  * whose fields are numbers, texts, enums, arrays, lists or such classes. It gives up on anything else, and so Jackson reports all errors.
  */
 final class QuickJson {
-    /** Reads and writes the values of a type, except null. */
+    /** Reads and writes the non-null values of a type. */
     private record Codec(Function<JsonText, Object> reader, BiConsumer<JsonText, Object> writer) {
         Object read(JsonText in) {
             return in.takeNull() ? null : reader.apply(in);
@@ -51,10 +51,10 @@ final class QuickJson {
             String.class, new Codec(JsonText::readString, (out, value) -> out.writeString((String) value)));
     private static final MethodHandles.Lookup LOOKUP = MethodHandles.lookup();
     private static final int NESTING = 8;
-    /** Giving up costs time, so after it this many values go straight to Jackson. */
+    /** Giving up costs time, so this many values go straight to Jackson afterwards. */
     private static final int PAUSE = 4;
 
-    /** Null for a type that only Jackson handles. */
+    /** The codec, or null for a type that only Jackson handles. */
     private final Codec codec;
     /** These three are only hints, so threads may race for them. */
     private int readPause;
@@ -71,7 +71,7 @@ final class QuickJson {
         codec = made;
     }
 
-    /** Returns null if Jackson must read the value. */
+    /** Reads a value, or returns null if Jackson must read it. */
     Object read(byte[] data, int at, int length) {
         if (codec == null || readPause > 0 && readPause-- > 0) {
             return null;
@@ -86,7 +86,7 @@ final class QuickJson {
         }
     }
 
-    /** Returns null if Jackson must write the value. */
+    /** Writes a value, or returns null if Jackson must write it. */
     byte[] write(Object value) {
         if (codec == null || writePause > 0 && writePause-- > 0) {
             return null;
@@ -107,7 +107,7 @@ final class QuickJson {
 
     private static Codec of(JavaType declared, int nesting) throws ReflectiveOperationException, JsonMappingException {
         Class<?> type = declared.getRawClass();
-        require(nesting <= NESTING); // which also ends a class that contains itself
+        require(nesting <= NESTING); // this also stops at a recursive class
         if (SCALARS.containsKey(type)) {
             return SCALARS.get(type);
         } else if (type.isEnum()) {
@@ -154,7 +154,7 @@ final class QuickJson {
         });
     }
 
-    /** Jackson says which members an object has, and in which order. */
+    /** Returns the codec of an object. Jackson determines its members and their order. */
     private static Codec ofObject(JavaType declared, int nesting) throws ReflectiveOperationException, JsonMappingException {
         Class<?> type = declared.getRawClass();
         Shape shape = Shape.of(type);
@@ -182,9 +182,9 @@ final class QuickJson {
     private static final class Bean {
         private final Class<?> type;
         private final Member[] members;
-        /** Takes the components of a record, or null. */
+        /** The constructor, which takes the components of a record, or null for another class. */
         private final MethodHandle make;
-        /** The components of a record that JSON leaves out; null for another class. */
+        /** The values for components of a record that the JSON omits, or null for another class. */
         private final Object[] defaults;
 
         Bean(Class<?> type, Member[] members) throws IllegalAccessException {
@@ -226,7 +226,10 @@ final class QuickJson {
             }
         }
 
-        /** Takes the name of a member, and returns its index or -1. Members mostly come in their order, so it begins with the next one. */
+        /**
+         * Consumes the name of a member, and returns its index or -1. Members usually come in order, so the search starts with
+         * the next one.
+         */
         private int find(JsonText in, int next) {
             for (int i = next; i < next + members.length; i++) {
                 int index = i < members.length ? i : i - members.length;
@@ -255,7 +258,7 @@ final class QuickJson {
             out.writeEnd('}');
         }
 
-        /** What a constructor or an accessor has thrown, it will throw again for Jackson. */
+        /** Gives up after an exception from a constructor or an accessor, which Jackson will run into again. */
         private static RuntimeException givenUp(Throwable thrown) {
             if (thrown instanceof VirtualMachineError error) {
                 throw error;

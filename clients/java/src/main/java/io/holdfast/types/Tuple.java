@@ -15,7 +15,7 @@ public abstract class Tuple implements Serializable {
 
     abstract List<Object> fields();
 
-    /** A tuple of 2 to 4 nulls. */
+    /** Returns a tuple of 2 to 4 nulls. */
     public static Tuple newInstance(int arity) {
         return switch (arity) {
             case 2 -> new Tuple2<>();
@@ -25,13 +25,13 @@ public abstract class Tuple implements Serializable {
         };
     }
 
-    /** The number of fields. */
+    /** Returns the number of fields. */
     @JsonIgnore
     public int getArity() {
         return fields().size();
     }
 
-    /** The field at a position, from 0. */
+    /** Returns the field at a zero-based position. */
     @SuppressWarnings("unchecked")
     public <T> T getField(int position) {
         return (T) fields().get(position);

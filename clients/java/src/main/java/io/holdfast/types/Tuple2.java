@@ -15,7 +15,7 @@ public class Tuple2<T0, T1> extends Tuple {
         this.f1 = f1;
     }
 
-    /** A tuple of these values. */
+    /** Returns a tuple of these values. */
     public static <T0, T1> Tuple2<T0, T1> of(T0 f0, T1 f1) {
         return new Tuple2<>(f0, f1);
     }

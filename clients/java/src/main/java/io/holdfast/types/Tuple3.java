@@ -17,7 +17,7 @@ public class Tuple3<T0, T1, T2> extends Tuple {
         this.f2 = f2;
     }
 
-    /** A tuple of these values. */
+    /** Returns a tuple of these values. */
     public static <T0, T1, T2> Tuple3<T0, T1, T2> of(T0 f0, T1 f1, T2 f2) {
         return new Tuple3<>(f0, f1, f2);
     }

@@ -19,7 +19,7 @@ public class Tuple4<T0, T1, T2, T3> extends Tuple {
         this.f3 = f3;
     }
 
-    /** A tuple of these values. */
+    /** Returns a tuple of these values. */
     public static <T0, T1, T2, T3> Tuple4<T0, T1, T2, T3> of(T0 f0, T1 f1, T2 f2, T3 f3) {
         return new Tuple4<>(f0, f1, f2, f3);
     }

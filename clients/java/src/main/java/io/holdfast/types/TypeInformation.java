@@ -12,12 +12,12 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** The encoding of a type. Instances are safe to share between threads. */
 public final class TypeInformation<T> {
-    /** Makes bytes of a value that is not null. */
+    /** Encodes a value that is not null. */
     public interface Encoder<T> {
         byte[] encode(T value) throws IOException;
     }
 
-    /** Makes a value of a range of bytes, and keeps no reference to them. */
+    /** Decodes a value from a range of bytes, and keeps no reference to them. */
     public interface Decoder<T> {
         T decode(byte[] data, int offset, int length) throws IOException;
     }
@@ -29,14 +29,16 @@ public final class TypeInformation<T> {
 
     private static final Map<Class<?>, TypeInformation<?>> OF_CLASSES = new ConcurrentHashMap<>();
 
-    /** What JSON reads such a value as; null where it cannot be a part of a JSON value. */
+    /** The Java type that JSON is read as, or null if such a value cannot be part of a JSON value. */
     final Type javaType;
     private final String name;
     private final Encoder<T> encoder;
     private final Decoder<T> decoder;
-    /** Null where each value has only one form. */
+    /** The encoder for each {@link Form}, or null if each value has only one form. */
     private final FormEncoder<T> forms;
-    /** Reads all forms. It is not the default, since bytes from outside the job must not choose the classes that are made. */
+    /**
+     * Reads all forms. It is not the default, since bytes from outside the job must not choose which classes are instantiated.
+     */
     private final Decoder<T> exactDecoder;
     private final Copier copier;
     private TypeInformation<T> exact;
@@ -56,23 +58,23 @@ public final class TypeInformation<T> {
         this.copier = copier;
     }
 
-    /** An encoding of your own, which other programs see as {@code bytes}. */
+    /** Returns a custom encoding, which other programs see as {@code bytes}. */
     public static <T> TypeInformation<T> of(Encoder<T> encoder, Decoder<T> decoder) {
         return new TypeInformation<>("bytes", null, encoder, decoder);
     }
 
-    /** The encoding of a class; {@link Types#ANY} for one that is abstract or generic. */
+    /** Returns the encoding of a class. For an abstract or generic class, that is {@link Types#ANY}. */
     @SuppressWarnings("unchecked")
     public static <T> TypeInformation<T> of(Class<T> type) {
         return (TypeInformation<T>) OF_CLASSES.computeIfAbsent(type, TypeInformation::ofClass);
     }
 
-    /** The encoding of a generic type: {@code of(new TypeHint<Tuple2<String, Long>>() {})}. */
+    /** Returns the encoding of a generic type: {@code of(new TypeHint<Tuple2<String, Long>>() {})}. */
     public static <T> TypeInformation<T> of(TypeHint<T> hint) {
         return ofType(((ParameterizedType) hint.getClass().getGenericSuperclass()).getActualTypeArguments()[0]);
     }
 
-    /** The encoding of a type that reflection has found. */
+    /** Returns the encoding of a type that reflection has found. */
     @SuppressWarnings("unchecked")
     public static <T> TypeInformation<T> ofType(Type type) {
         if (type instanceof ParameterizedType generic
@@ -115,17 +117,19 @@ public final class TypeInformation<T> {
         return new TypeInformation<>(name, null, Message::toByteArray, empty.getParserForType()::parseFrom);
     }
 
-    /** The type as all clients name it: string, bytes, int64, float64, bool, json or proto:NAME. */
+    /** Returns the name that all clients use for the type: string, bytes, int64, float64, bool, json or proto:NAME. */
     public String name() {
         return name;
     }
 
-    /** The type that JSON is read as; null for an encoding that is not JSON and cannot be a part of it. */
+    /** Returns the Java type that JSON is read as, or null for an encoding that is not JSON and cannot be part of it. */
     public Type getJavaType() {
         return javaType;
     }
 
-    /** No part of the API. Returns what copies values in place of encoding and decoding them; null except for JSON and {@code ANY}. */
+    /**
+     * Not part of the API. Returns the copier that replaces encoding and decoding. It is null except for JSON and {@code ANY}.
+     */
     public Copier copier() {
         return copier;
     }
@@ -141,17 +145,17 @@ public final class TypeInformation<T> {
         return name.hashCode();
     }
 
-    /** The bytes of a value; null for null. */
+    /** Encodes a value. Returns null for null. */
     public byte[] encode(T value) throws IOException {
         return value == null ? null : encoder.encode(value);
     }
 
-    /** The value that a range of bytes has. */
+    /** Decodes a value from a range of bytes. */
     public T decode(byte[] data, int offset, int length) throws IOException {
         return decoder.decode(data, offset, length);
     }
 
-    /** The value of bytes; null for null. */
+    /** Decodes a value. Returns null for null. */
     public T decode(byte[] data) throws IOException {
         return data == null ? null : decoder.decode(data, 0, data.length);
     }
@@ -197,13 +201,16 @@ public final class TypeInformation<T> {
         return asPlain().asExactKey();
     }
 
-    /** Returns the encoding as a key that keeps all classes and contents, and in which -0 is not 0, as {@code equals} has it. */
+    /** Returns the encoding for keys that keeps all classes and contents. As with {@code equals}, -0 differs from 0. */
     public TypeInformation<T> asExactKey() {
         return new TypeInformation<>(name.equals("json") ? "string" : name.replaceAll("proto:.*", "bytes"), null,
                 asExact().encoder, asExact().decoder);
     }
 
-    /** Lists of such values as list state is stored: the length of each, -1 for null, and its bytes. */
+    /**
+     * Returns the encoding of lists of such values, as list state stores them: each value's length, or -1 for null, and its
+     * bytes.
+     */
     public TypeInformation<List<T>> asList() {
         return of(this::encodeList, this::decodeList);
     }

@@ -10,7 +10,7 @@ import java.nio.ByteOrder;
 import java.util.*;
 import java.util.function.LongFunction;
 
-/** The encodings of common types. All but {@link #ANY} are those in which Go, Python and TypeScript keep state. */
+/** The encodings of common types. Go, Python and TypeScript store state in the same encodings, except for {@link #ANY}. */
 public final class Types {
     /** Text, as UTF-8. */
     public static final TypeInformation<String> STRING =
@@ -33,7 +33,7 @@ public final class Types {
     public static final TypeInformation<Object> ANY = new TypeInformation<>("bytes", null, value -> Tagged.encode(value, Form.EXACT),
             Tagged::decode, Tagged::encode, Tagged::decode, Tagged::copy);
 
-    /** The index is the tag in {@link #ANY}, which is stored: add at the end only. */
+    /** The index of a type is its tag in {@link #ANY}. Tags are stored, so add new types only at the end. */
     static final List<TypeInformation<?>> SIMPLE = List.of(STRING, LONG, INT, DOUBLE, BOOLEAN, BYTES, FLOAT,
             integer(Short.class, n -> (short) n), integer(Byte.class, n -> (byte) n));
 
@@ -98,7 +98,7 @@ public final class Types {
         return (long) INT64.get(data, at);
     }
 
-    /** Reports whether a text has no half of a surrogate pair. */
+    /** Reports whether a string has no lone surrogate. */
     static boolean isWellFormed(String text) {
         for (int i = 0; i < text.length(); i++) {
             if (Character.isSurrogate(text.charAt(i)) && !Character.isSupplementaryCodePoint(text.codePointAt(i++))) {
