@@ -6,13 +6,13 @@ import { hasReferences } from "./references.js"
 import type { Aggregate } from "./state.js"
 import type { Windows } from "./windows.js"
 
-/** In how many windows a value may be if each of them has an accumulator. */
+/** The maximum number of windows per value for which each window keeps its own accumulator. */
 const MOST_ACCUMULATORS = 100
 /** The node rewrites the accumulators of a key with each batch. Beyond this size it is cheaper to store values. */
 const ACCUMULATOR_BYTES = 256 << 10
 const FAILED = Symbol("a value could not be added")
 
-/** Reports whether each of these windows can keep an accumulator that is never merged with another. */
+/** Reports whether each of these windows can keep an accumulator that never needs merging. */
 export function canAccumulate(windows: Windows): boolean {
   if ("gap" in windows || "calendar" in windows) return false
   const size = "count" in windows ? windows.count : windows.size
@@ -20,7 +20,7 @@ export function canAccumulate(windows: Windows): boolean {
   return slide <= size && size <= MOST_ACCUMULATORS * slide
 }
 
-/** Makes the work of a window that adds values of one codec to accumulators of another. */
+/** Creates the work for a window that aggregates values into accumulators. Each of the two has its own codec. */
 export function accumulating<T, A>(f: Aggregate<T, A, unknown>, values: Codec<T>, codec: Codec<A>): Work {
   function add(at: Instance): void {
     const [stored, valueCodec] = [new Cells(at.call.states[0]), at.references.reading(values, true)]
@@ -33,7 +33,7 @@ export function accumulating<T, A>(f: Aggregate<T, A, unknown>, values: Codec<T>
           const before = sums.has(key) ? (sum as A) : stored.bytes(key) ? stored.read(codec, key) : f.create()
           sums.set(key, f.add(before, at.cells.values.read(valueCodec, row)))
         } catch {
-          sums.set(key, FAILED) // the node stores the values instead, and the error comes again with the window's result
+          sums.set(key, FAILED) // the node stores the values instead, and the error recurs when it computes the window's result
         }
       }
     }

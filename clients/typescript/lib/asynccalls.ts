@@ -7,24 +7,24 @@ import { type Edge, placed, Tap, Vertex } from "./graph.js"
 import type { Instance } from "./instance.js"
 import type { OperatorOptions } from "./options.js"
 
-/** The function of `mapAsync`. `signal` aborts at the timeout, or when the result is no longer needed. */
+/** The function passed to `mapAsync`. `signal` aborts on timeout, or when the result is no longer needed. */
 export type AsyncFunction<T, R> = (value: T, signal: AbortSignal) => PromiseLike<R>
 
 /** The limits of `mapAsync`; times are in ms. */
 export interface AsyncOptions extends OperatorOptions {
-  /** How many calls a subtask has under way at once; 100 by default. */
+  /** The maximum number of concurrent calls per subtask; 100 by default. */
   capacity?: number
-  /** For one value, including its retries; one minute by default. Keep it below the checkpoint timeout. */
+  /** The time limit for one value, including retries; one minute by default. Keep it below the checkpoint timeout. */
   timeout?: number
-  /** How often a failed call is repeated; never by default. */
+  /** The number of times a failed call is retried; 0 by default. */
   retries?: number
-  /** Chooses the errors after which a call is repeated; all by default. */
+  /** Selects the errors that are retried; all by default. */
   retryIf?(error: unknown): boolean
-  /** The pause before the first retry, which then doubles; 100 by default. */
+  /** The delay before the first retry; 100 by default. It doubles with each retry. */
   backoff?: number
 }
 
-/** The longest delay of a timer in Node. */
+/** The longest timer delay that Node.js supports. */
 const LONGEST = 2 ** 31 - 1
 
 function checkRange(options: Record<string, number>, least: number, most = LONGEST): void {
@@ -35,7 +35,10 @@ function checkRange(options: Record<string, number>, least: number, most = LONGE
 
 type Attempts<T, R> = (read: () => T, control: AbortController) => Promise<R>
 
-/** Adds the timeout and the retries to a function. Each try reads its value again, since an earlier try may have changed it. */
+/**
+ * Wraps a function with the timeout and retries. Each attempt decodes its value again, since an earlier attempt may have modified
+ * it.
+ */
 function limited<T, R>(f: AsyncFunction<T, R>, options: AsyncOptions): Attempts<T, R> {
   const { timeout = 60_000, retries = 0, backoff = 100, retryIf = () => true } = options
   checkRange({ timeout }, 1)
@@ -92,7 +95,7 @@ async function callAll<T, R>(at: Instance, codec: Codec<T>, call: Attempts<T, R>
   }
 }
 
-/** Makes the step of `mapAsync`. */
+/** Creates the step for `mapAsync`. */
 export function asyncStep<T, R>(edges: Edge[], codec: Codec<T>, f: AsyncFunction<T, R>, options: AsyncOptions): Tap<R> {
   const [{ capacity = 100 }, call] = [options, limited(f, options)]
   checkRange({ capacity }, 1)
@@ -118,7 +121,7 @@ export function cached<K extends string | number | bigint | boolean, V>(
   { ttl, size = 10_000 }: { ttl: number; size?: number },
 ): (key: K, signal?: AbortSignal) => Promise<V> {
   checkRange({ ttl, size }, 1, Number.MAX_SAFE_INTEGER)
-  const entries = new Map<K, { result: Promise<V>; expires: number }>() // the least recently used comes first
+  const entries = new Map<K, { result: Promise<V>; expires: number }>() // ordered from least to most recently used
   return async (key, signal) => {
     const [found, now] = [entries.get(key), performance.now()]
     const entry = found && found.expires > now ? found : { result: Promise.resolve(load(key)), expires: now + ttl }

@@ -3,13 +3,13 @@ import type { Codec } from "./columns.js"
 import { asObject, fieldType, nullable, type RowType, timestamp } from "./rows.js"
 
 /**
- * A change of a row in a database: `c` (create), `u` (update), `d` (delete), or `r` for a row of a snapshot. An update lacks the
+ * A change to a database row: `c` (create), `u` (update), `d` (delete), or `r` for a row of a snapshot. An update lacks the
  * fields that the database has not sent, such as unchanged TOAST values.
  */
 export type Change<T> = ({ op: "c" | "r"; after: T } | { op: "u"; after: Partial<T> } | { op: "d"; after: null }) & {
   /** The columns of the primary key. */
   key: Partial<T> | null
-  /** The fields of the former row that are not null. Many databases send only its key, or nothing. */
+  /** The non-null fields of the previous row. Many databases send only the key, or nothing. */
   before: Partial<T> | null
   /** When the database made the change. */
   time: Date | null
@@ -22,7 +22,7 @@ type ChangeCodec<T> = Codec<Change<T>> & { readonly changes: RowType<T> }
 
 export function changeCodec<T>(of: RowType<T>): ChangeCodec<T> {
   const [part, instant] = [nullable(of.partial), nullable(timestamp)]
-  // Debezium has null for the former values that it does not know, even in columns that cannot be null.
+  // Debezium sends null for previous values that it does not know, even in non-nullable columns.
   const known = (row: unknown) => row && Object.fromEntries(Object.entries(asObject(row)).filter(([, field]) => field !== null))
   const convert = (value: unknown) => {
     const { op, key = null, before = null, after = null, time = null } = asObject(value)
@@ -37,5 +37,5 @@ export function changeCodec<T>(of: RowType<T>): ChangeCodec<T> {
   return { ...fieldType("JSON", convert), changes: of }
 }
 
-/** Returns the type of the rows if a codec is for their changes. */
+/** Returns the row type if the codec encodes row changes. */
 export const changedRows = <T>(codec: Codec<unknown>): RowType<T> | undefined => (codec as Partial<ChangeCodec<T>>).changes

@@ -20,14 +20,14 @@ function fixed<T>(type: string, size: number, write: (to: Buffer, value: T) => v
   }
 }
 
-/** Text, as UTF-8. Half of a surrogate pair is refused. */
+/** Text, as UTF-8. Unpaired surrogates are rejected. */
 export const string: Codec<string> = {
   type: "string",
   encode: (value) => (typeof value === "string" && value.isWellFormed() ? value : refuse(value, "a well-formed string")),
   decode: (data, start, end) => data.toString("utf8", start, end),
 }
 
-/** Bytes as they are. They come back as a Buffer. */
+/** Raw bytes. They are decoded as a Buffer. */
 export const bytes: Codec<Uint8Array> = {
   type: "bytes",
   encode: (value) => (value instanceof Uint8Array ? Buffer.from(value) : refuse(value, "a Uint8Array")),
@@ -37,8 +37,7 @@ export const bytes: Codec<Uint8Array> = {
 export const SAFE = "a safe integer: int64 has bigints, and float64 has fractions"
 
 /**
- * An int64 as a `number`. Values that a number cannot hold exactly are refused, in writing and in reading; see {@link
- * int64}.
+ * An int64 as a `number`. Values that a number cannot hold exactly are rejected on both write and read; see {@link int64}.
  */
 export const integer: Codec<number> = fixed(
   "int64",
@@ -53,7 +52,7 @@ export const integer: Codec<number> = fixed(
   },
 )
 
-/** An int64 as a `bigint`. It is stored as {@link integer} is, so a state may change from one to the other. */
+/** An int64 as a `bigint`. It has the same encoding as {@link integer}, so a state can switch between the two. */
 export const int64: Codec<bigint> = fixed(
   "int64",
   8,
@@ -81,7 +80,7 @@ const isPlain = (value: unknown): value is object =>
   typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
 const isScalar = (value: unknown) => value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)
 
-/** Adds the name of a field to the error that its content has caused. */
+/** Adds the field's name to an error caused by its content. */
 export function inField<R>(name: string, content: unknown, f: (value: unknown) => R): R {
   try {
     return f(content)
@@ -107,7 +106,7 @@ function checkJson(value: unknown): void {
   else if (!isScalar(value)) refuse(value, "plain JSON: structured() keeps dates, bigints, maps, sets and classes")
 }
 
-/** Plain JSON, as every language reads it. Dates, maps, NaN and the like are refused. `T` is not checked at run time. */
+/** Plain JSON, readable from every language. Dates, maps, NaN and the like are rejected. `T` is not checked at run time. */
 export function json<T>(): Codec<T> {
   const encode = (value: T) => {
     checkJson(value)
@@ -116,7 +115,9 @@ export function json<T>(): Codec<T> {
   return keepsPlainValues({ type: "json", encode, decode: (data, start, end) => JSON.parse(data.toString("utf8", start, end)) })
 }
 
-/** What JSON has no form for is written as `{"$NAME": content}`: how to tell such a value, to write it, and to read it. */
+/**
+ * Values that JSON cannot represent are written as `{"$NAME": content}`. A form recognizes, writes and reads one kind of them.
+ */
 type Form = [is: (value: unknown) => boolean, write: (value: never) => unknown, read: (content: never) => unknown]
 const of = (type: { prototype: unknown }) => (value: unknown) => value != null && Object.getPrototypeOf(value) === type.prototype
 const base64 = (value: Uint8Array) => Buffer.from(value).toString("base64")
@@ -130,13 +131,13 @@ const FORMS: Record<string, Form> = {
   $Set: [of(Set), (set: Set<unknown>) => [...set], (elements) => new Set(elements)],
   $Buffer: [of(Buffer), base64, (text: string) => Buffer.from(text, "base64")],
   $Uint8Array: [of(Uint8Array), base64, (text: string) => new Uint8Array(Buffer.from(text, "base64"))],
-  $object: [isPlain, Object.entries, Object.fromEntries], // one that looks like a form
-  $dictionary: [() => false, () => null, (fields) => Object.setPrototypeOf(fields, null)], // one without a prototype: see flatten
+  $object: [isPlain, Object.entries, Object.fromEntries], // an object that looks like a form
+  $dictionary: [() => false, () => null, (fields) => Object.setPrototypeOf(fields, null)], // no prototype: see flatten
 }
 
 /**
- * JSON that also keeps undefined, every number, bigints, dates, maps, sets, bytes, and instances of the given classes, by the
- * name of the class and their public fields. Anything else is refused. Streams have this codec unless they are given another.
+ * JSON that also preserves undefined, every number, bigints, dates, maps, sets, bytes, and instances of the given classes (as the
+ * class name and the public fields). Anything else is rejected. This is the default codec of streams.
  */
 export function structured<T>(...classes: { name: string; prototype: object }[]): Codec<T> {
   const forms = new Map(Object.entries(FORMS))
@@ -192,9 +193,9 @@ export function structured<T>(...classes: { name: string; prototype: object }[])
   })
 }
 
-/** A time in ms since 1970, for the wire. */
+/** Converts a time in ms since 1970 to its wire form. */
 export const instant = (time: number | Date): bigint =>
   time != null && Math.abs(+time) <= Number.MAX_SAFE_INTEGER ? BigInt(Math.floor(+time)) : refuse(time, "a Date or a time in ms")
 
-/** A length of time in ms, for the wire. */
+/** Converts a duration in ms to its wire form. */
 export const duration = (ms = 0): bigint => (Number.isSafeInteger(ms) && ms >= 0 ? BigInt(ms) : refuse(ms, "a duration in ms"))

@@ -1,23 +1,23 @@
 import type { Column } from "./generated/simple.js"
 
-/** Bytes, or a text that stands for its UTF-8 and so needs no buffer of its own. */
+/** Bytes, or a string that stands for its UTF-8 encoding, which saves allocating a buffer. */
 export type Encoded = Uint8Array | string
 
 /** Encodes the values of a type as bytes, and decodes them. */
 export interface Codec<T> {
-  /** The name that all languages know: `string`, `bytes`, `int64`, `float64`, `bool`, `json` or `proto:NAME`. */
+  /** The type name shared by all languages: `string`, `bytes`, `int64`, `float64`, `bool`, `json` or `proto:NAME`. */
   readonly type: string
-  /** Throws if the value would not come back equal. */
+  /** Throws if the value would not survive a round trip. */
   encode(value: T): Encoded
-  /** Takes the place of `encode` for keys, whose bytes must stay the same from one version to the next. */
+  /** Replaces `encode` for keys, whose bytes must stay the same from one version to the next. */
   encodeKey?(value: T): Encoded
-  /** Reads the bytes from `start` on, before `end`. */
+  /** Decodes the bytes from `start` up to, but not including, `end`. */
   decode(data: Buffer, start: number, end: number): T
 }
 
 export const toBuffer = (value: Encoded): Buffer => (Buffer.isBuffer(value) ? value : Buffer.from(value))
 export const decode = <T>(codec: Codec<T>, data: Buffer): T => codec.decode(data, 0, data.length)
-/** An upper bound that is quick for short texts, and exact for long ones. */
+/** Returns an upper bound on the encoded size: a quick estimate for short strings, and the exact size for long ones. */
 export const mostBytes = (value?: Encoded | null): number =>
   typeof value !== "string" ? (value?.length ?? 0) : value.length < 1024 ? 3 * value.length : Buffer.byteLength(value)
 
@@ -46,7 +46,7 @@ export class Cells {
     }
   }
 
-  /** Null is read as no bytes. */
+  /** Null is read as an empty byte string. */
   read<T>(codec: Codec<T>, row: number): T {
     return codec.decode(this.of.data, this.#starts[row] ?? 0, this.#starts[row + 1] ?? 0)
   }
@@ -56,7 +56,7 @@ export class Cells {
   }
 }
 
-/** A list, or a map as key, value, key, value. Only headers have nulls. */
+/** Packs a list, or a map as alternating keys and values. Only headers can contain nulls. */
 export function pack(elements: readonly (Buffer | null)[]): Buffer {
   const data = Buffer.allocUnsafe(elements.reduce((size, element) => size + 4 + mostBytes(element), 0))
   let at = 0

@@ -5,20 +5,20 @@ import { Cells, type Codec } from "./columns.js"
 import { DeliverRequest, DeliverResponse } from "./generated/simple.js"
 import type { Work } from "./instance.js"
 
-/** A batch of output whose checkpoint has completed. If it comes again, it has the same id and values. */
+/** A batch of output whose checkpoint has completed. A redelivered batch has the same id and values. */
 export interface Committed<T> {
   values: T[]
   /** Unique among all batches. Use it as an idempotency key. */
   id: string
   /** An idempotency key for each value. */
   valueIds: string[]
-  /** The id of the sink. A restore, a new version and a rescale each start a new one. */
+  /** The id of the sink. It changes with every restore, new version and rescale. */
   sink: string
-  /** Rises from batch to batch of one sink id. */
+  /** Increases with each batch of one sink id. */
   position: number
-  /** Aborts when the node no longer waits for the function, and will send the batch again. */
+  /** Aborts when the node stops waiting for the function. The node will then send the batch again. */
   signal: AbortSignal
-  /** Reports a value that the target will never take. The job's policy for failed records applies to it. */
+  /** Reports a value that the target will never accept. The job's policy for failed records applies to it. */
   reject(index: number, reason: string): void
 }
 
@@ -39,7 +39,7 @@ export function committedWork<T>(f: (batch: Committed<T>) => unknown, codec: Cod
   }
 }
 
-/** Calls the function of one sink with one batch at a time, even if a batch comes again while the function still has it. */
+/** Calls a sink's function with one batch at a time, even if a batch is redelivered while the function is still running. */
 export class Receiver {
   #last: Promise<unknown> = Promise.resolve()
   #current?: AbortController
@@ -49,7 +49,7 @@ export class Receiver {
     private readonly warn: (text: string) => void,
   ) {}
 
-  /** Answers an encoded DeliverResponse. It never rejects. */
+  /** Handles an encoded DeliverResponse and returns the reply. It never rejects. */
   answer(message: Uint8Array): Promise<Uint8Array> {
     this.#current = new AbortController()
     const [batch, { signal }] = [DeliverResponse.decode(message), this.#current]
@@ -58,7 +58,7 @@ export class Receiver {
     return answered.then((request) => DeliverRequest.encode(DeliverRequest.fromPartial(request)).finish())
   }
 
-  /** Gives up the current batch, because its stream has ended. */
+  /** Abandons the current batch because its stream has ended. */
   abort(): void {
     this.#current?.abort()
   }

@@ -1,4 +1,4 @@
-// The thread that has the stream. It answers heartbeats and probes and finds another node, whatever user code does meanwhile.
+// The thread that owns the stream. It answers heartbeats and probes and fails over to another node, even while user code blocks.
 import { once } from "node:events"
 import { lstatSync, rmSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
@@ -11,7 +11,7 @@ import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunRespo
 import { type GrpcStream, openStream } from "./grpc.js"
 import { startSampler, type Times } from "./probe.js"
 
-/** Streams are numbered, so that a late answer to a call of one never reaches the next. */
+/** Streams are numbered, so that a late reply to a call on one stream never reaches the next stream. */
 export type ToProgram =
   | { call: Uint8Array; stream: number }
   | { log: Omit<Log, "timeMs"> }
@@ -35,17 +35,17 @@ const sample = startSampler()
 const deliveries = new Deliveries(plan.steps, tell)
 const encode = (request: DeepPartial<RunRequest>) => RunRequest.encode(RunRequest.fromPartial(request)).finish()
 
-/** The gRPC statuses after which no other node would answer differently. */
+/** The gRPC statuses that every other node would return too, so failing over is pointless. */
 const FINAL: Record<string, string> = { 7: "PERMISSION_DENIED", 12: "UNIMPLEMENTED", 16: "UNAUTHENTICATED" }
 const STOPPED = End.fromPartial({ exitStatus: 1, reason: "STOPPED", message: "the program was stopped" })
 /** The first byte of a RunResponse with a call, which only the program's thread decodes. */
 const CALL = 0x0a
 
 let [addresses, ready, stopping, streams] = [access.addresses, false, false, 0]
-/** Sends on the stream, once a node has answered on it. */
+/** Sends on the stream. It is set once a node has responded. */
 let send: ((message: Uint8Array) => void) | undefined
 
-/** The program's thread is blocked until it gets a reply. */
+/** Whether the program's thread is blocked waiting for a reply. */
 let programWaits = false
 
 function reply(found = Found.fromPartial({ error: "the stream to the node has ended" })): void {
@@ -64,7 +64,7 @@ process.on("exit", () => {
 function setReady(now: boolean): void {
   ready = now
   if (!readyFile) return
-  // The file is always empty, so anything else at its path is somebody else's.
+  // The ready file is always empty, so anything else at its path belongs to someone else.
   const found = lstatSync(readyFile, { throwIfNoEntry: false })
   if (found && (!found.isFile() || found.size > 0)) {
     const text = `HOLDFAST_READY_FILE: ${readyFile} exists and is not an empty file, so Holdfast did not create it; name another path`
@@ -79,7 +79,7 @@ function finish(end: End): never {
   process.exit() // of this thread
 }
 
-/** Runs one stream. It ends the thread, or throws why the stream broke. */
+/** Runs one stream. It either ends the thread or throws the error that broke the stream. */
 async function converse(address: string, stream: number): Promise<never> {
   const { session, token, destroy } = dial(address, access)
   const giveUpAfter = (ms: number) => setTimeout(() => session.destroy(new Error(`nothing has come for ${ms} ms`)), ms)

@@ -1,4 +1,4 @@
-// The source and the sink for any connector of the nodes. Files and PostgreSQL have typed options over them.
+// The generic source and sink for the nodes' connectors. The typed options for files and PostgreSQL are built on them.
 import type { Change, Changed } from "./changes.js"
 import { type Properties, propertiesOf } from "./formats.js"
 import type { ConnectorSink } from "./generated/simple.js"
@@ -7,12 +7,14 @@ import type { Row } from "./reply.js"
 import { printSinkRow } from "./rowjson.js"
 import { asObject, type RowType } from "./rows.js"
 
-/** What a source reads with a connector of the nodes, which validate the name and the properties when the job starts. */
+/**
+ * The options of a source that uses a connector on the nodes. The nodes validate the name and the properties when the job starts.
+ */
 export interface ConnectorSourceOptions<T> extends OperatorOptions {
   connector: string
-  /** The connector defines what a path is, such as a URL or a table. */
+  /** The meaning of a path depends on the connector; for example, a URL or a table. */
   path: string | string[]
-  /** The type of the rows. Without it they are untyped. */
+  /** The row type. Without it, rows are untyped. */
   type?: RowType<T>
   properties?: Properties
 }
@@ -23,16 +25,18 @@ type ColumnOf<T> = string & ([T] extends [Change<unknown>] ? keyof Changed<T> : 
 export interface UpsertOptions<T> {
   /** The columns that identify a row, as a unique index does. With a key the sink upserts, and without one it inserts. */
   key?: ColumnOf<T> | ColumnOf<T>[]
-  /** Chooses the values that delete the row with their key. */
+  /** Selects the values that delete the row with their key. */
   deletes?(value: T): boolean
   /** Whether each value is a {@link Change}. It is true by default for a sink with a key and the unmapped values of `debezium()`. */
   changelog?: boolean
 }
 
-/** Where a sink writes with a connector of the nodes, which validate the name and the properties when the job starts. */
+/**
+ * The options of a sink that uses a connector on the nodes. The nodes validate the name and the properties when the job starts.
+ */
 export interface ConnectorSinkOptions<T> extends OperatorOptions, UpsertOptions<T> {
   connector: string
-  /** The connector defines what a target is, such as a URL or a table. */
+  /** The meaning of a target depends on the connector; for example, a URL or a table. */
   target: string
   properties?: Properties
 }
@@ -43,7 +47,7 @@ export function connectorSink<T>(options: ConnectorSinkOptions<T>, getsChanges: 
   return { connector, target, properties: propertiesOf({ key, changelog }, options.properties) }
 }
 
-/** Returns the function that makes a record of a value: its row, or for a delete only its key. */
+/** Returns the function that converts a value to a record: the whole row, or only the key for a delete. */
 export function connectorRecord<T>({ key = [], deletes }: UpsertOptions<T>): (row: Row, value: T) => undefined {
   const names = [key].flat() as string[]
   return (row, value) => {

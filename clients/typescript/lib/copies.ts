@@ -1,15 +1,15 @@
-// Copies of values, so that two functions never share one that either can change.
+// Copies values, so that two functions never share a mutable one.
 import { EventEmitter } from "node:events"
 
 const warned = new Set<string>()
 
-/** Emits a warning of the process, once for each text. The text must not contain values of records. */
+/** Emits a process warning, once per distinct text. The text must not contain record values. */
 export function warnOnce(text: string): void {
   if (!warned.has(text)) process.emitWarning(text, "HoldfastWarning")
   warned.add(text)
 }
 
-/** The source of a class that keeps content where nobody else can read it: in the engine, in #fields, or in a WeakMap. */
+/** Matches the source code of a class that has hidden content: in the JavaScript engine, in #fields, or in a WeakMap. */
 const HIDES = /\[native code\]|\.#|^\s*#\w|PrivateField|privateGet|\.(get|set)\(this[,)]/m
 const hiding = new WeakMap<object, boolean>()
 
@@ -22,12 +22,12 @@ export function hidesContent(prototype: object | null): boolean {
   return hiding.get(prototype) as boolean
 }
 
-/** These are no data that a function would change. */
+/** Instances of these classes are not data that a function would modify. */
 const NEVER_COPIED = [Error, RegExp, Promise, EventEmitter, EventTarget, WeakMap, WeakSet]
 const TREE_DEPTH = 32
 const TOO_DEEP = Symbol("the value may refer to itself")
 
-/** Returns a value that shares nothing changeable with this one. Primitives, and what is frozen throughout, are not copied. */
+/** Returns a copy that shares nothing mutable with the value. Primitives and deeply frozen objects are not copied. */
 export function copy<T>(value: T): T {
   if (typeof value !== "object" || value === null) return value
   try {
@@ -38,7 +38,7 @@ export function copy<T>(value: T): T {
   }
 }
 
-/** `seen` has the copies so far by their originals. Without it the value is taken for a tree, which is much cheaper. */
+/** `seen` maps originals to the copies made so far. Without it, the value is assumed to be a tree, which is much cheaper. */
 function part(value: unknown, depth: number, seen?: Map<object, unknown>): unknown {
   if (typeof value !== "object" || value === null) return value
   if (seen?.has(value)) return seen.get(value)

@@ -4,35 +4,35 @@ import type { Codec } from "./columns.js"
 import { Answer, type Poll } from "./generated/simple.js"
 import type { Work } from "./instance.js"
 
-/** Asks for the values of a split that follow a cursor. */
+/** Requests the values of a split that follow a cursor. */
 export interface PageRequest {
   split: string
-  /** The newest cursor of the split, which is empty at first. */
+  /** The split's latest cursor; initially empty. */
   cursor: string
-  /** How many values the job would like. A page may have more. */
+  /** The number of values that the job asks for. A page may contain more. */
   limit: number
   /** Aborts when the program ends or loses its node. */
   signal: AbortSignal
 }
 
-/** Values of a source. A checkpoint has all of them and the cursor, or neither. */
+/** A page of values from a source. A checkpoint includes either all of the values and the cursor, or neither. */
 export interface Page<T> {
   values: Iterable<T>
-  /** Where to continue after these values, in at most 2 KiB. Without it, the cursor stays where it was. */
+  /** The position after these values, at most 2 KiB long. If it is omitted, the cursor does not move. */
   cursor?: string
-  /** The split has no further values, and is never read again. */
+  /** Marks the end of the split, which is then never read again. */
   end?: boolean
-  /** The pause before the split is read again, in ms. By default only an empty page has a pause, of one second. */
+  /** The delay before the split is read again, in ms. The default is one second after an empty page, and no delay otherwise. */
   wait?: number
 }
 
-/** A source of your own. It is exactly-once if reading from a cursor again returns what follows that cursor. */
+/** A custom source. It is exactly-once if reading from a cursor again returns the values that follow that cursor. */
 export interface CursorSource<T> {
   /** Returns the next page. An error restarts the job from its last checkpoint. */
   read(request: PageRequest): Page<T> | Promise<Page<T>>
-  /** Names up to 1,000 parts, each with its own cursor. By default there is one. */
+  /** Returns the names of up to 1,000 splits, each with its own cursor. By default there is one split. */
   splits?(): string[] | Promise<string[]>
-  /** How often to call `splits` again, in ms. With it, the source never ends. */
+  /** How often to call `splits` again, in ms. If it is set, the source never ends. */
   discoveryInterval?: number
 }
 

@@ -1,9 +1,10 @@
-// The streams of committed output. They share the connection of the plan's stream, whose heartbeats notice a silent node.
+// The streams that deliver committed output. They share the connection of the plan's stream, whose heartbeats detect a silent
+// node.
 import { setTimeout as sleep } from "node:timers/promises"
 import { DeliverRequest, type Log, type Step } from "./generated/simple.js"
 import type { GrpcStream } from "./grpc.js"
 
-/** A batch for the sink of a step, or without one the end of the stream. `delivery` numbers the streams. */
+/** A batch for the sink of a step. A delivery without a batch marks the end of the stream. `delivery` numbers the streams. */
 export type Delivery = { delivery: number; step: number; batch?: Uint8Array }
 
 const [PAUSE, WARN_EVERY] = [250, 10_000]
@@ -35,7 +36,7 @@ export class Deliveries {
     for (const stream of this.#streams.values()) stream.cancel()
   }
 
-  /** Sends the answer to a batch, unless its stream has ended. */
+  /** Sends the reply to a batch, unless its stream has ended. */
   answer(delivery: number, message: Uint8Array): void {
     this.#streams.get(delivery)?.write(message)
   }
@@ -52,7 +53,7 @@ export class Deliveries {
     }
   }
 
-  /** Passes on the batches of one stream, and returns why it has ended. */
+  /** Forwards the batches of one stream, and returns the reason the stream ended. */
   async #receive(step: number, first: DeliverRequest, open: () => GrpcStream): Promise<string> {
     const [delivery, stream] = [++this.#count, open()]
     this.#streams.set(delivery, stream)

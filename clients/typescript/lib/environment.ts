@@ -5,10 +5,10 @@ import { dirname, join, resolve } from "node:path"
 
 export type Environment = Record<string, string | undefined>
 
-/** How to reach the nodes. Files are read for each connection, since they are rotated. */
+/** How to reach the nodes. The files are read again for each connection, since they can be rotated. */
 export interface Access {
   addresses: string[]
-  /** Where the addresses come from, if none was set. */
+  /** Where the addresses came from, if none was set explicitly. */
   origin?: string
   tls: { ca?: string; cert?: string; key?: string; serverName?: string }
   token?: string
@@ -17,7 +17,7 @@ export interface Access {
 
 export const isLoopback = (address: string) => /^(localhost|127(\.\d{1,3}){3}|\[::1\]):\d+$/.test(address)
 
-/** The cluster of `holdfast cluster start`. A program never follows that file to another machine. */
+/** Finds the cluster started by `holdfast cluster start`. A program never uses that cluster's file to reach another machine. */
 function localCluster(env: Environment) {
   const home = env.HOME || homedir()
   const dir =
@@ -45,20 +45,22 @@ export function access(env: Environment): Access {
     ? { ca, cert, key, serverName }
     : { ca: local?.tls_ca, cert: local?.tls_cert, key: local?.tls_key, serverName: local?.tls_server_name }
   const [token, tokenFile] = [env.HOLDFAST_TOKEN, env.HOLDFAST_TOKEN_FILE]
-  for (const file of [tls.ca, tls.cert, tls.key, tokenFile]) if (file) readFileSync(file) // a wrong path is an error at once
+  for (const file of [tls.ca, tls.cert, tls.key, tokenFile]) if (file) readFileSync(file) // fail early on a wrong path
   const exposed = (token || tokenFile) && !tls.ca && given.find((address) => !isLoopback(address) && !address.startsWith("unix:"))
   if (exposed) throw new Error(`a token is not sent to ${exposed} without TLS: set HOLDFAST_TLS_CA_FILE`)
   const origin = given.length ? undefined : local ? "the cluster of this machine" : "the default"
   return { addresses: given.length ? given : (local?.addresses ?? ["127.0.0.1:7070"]), origin, tls, token, tokenFile }
 }
 
-/** The variables that the node reads for the program. */
+/** Returns the environment variables that the node interprets on the program's behalf. */
 export function forwarded(env: Environment): Record<string, string> {
   const variables = Object.entries(env).filter(([name, value]) => value && /^HOLDFAST_(?!TOKEN$|SECRET_)/.test(name))
   return Object.fromEntries(variables) as Record<string, string>
 }
 
-/** A hash of the main file, and of the files that it imports by relative paths, and so on. Packages do not count. */
+/**
+ * Returns a hash of the main file and of all files that it imports, transitively, by relative paths. Packages are not included.
+ */
 export function release(main = process.argv[1] ?? ""): string {
   const [hash, files] = [createHash("sha256"), new Set<string>()]
   const add = (path: string) => {
@@ -79,10 +81,13 @@ export function release(main = process.argv[1] ?? ""): string {
     .slice(0, 12)}`
 }
 
-/** Reports whether a key `pipeline.NAME` is true. As for the nodes, the program counts before the variables, and those before the file. */
+/**
+ * Reports whether the key `pipeline.NAME` is true. As on the nodes, the program overrides environment variables, which override
+ * the file.
+ */
 export function isOn(name: string, settings: Record<string, string>, env: Environment = {}, configFile = ""): boolean {
   const given = settings[`pipeline.${name}`] ?? env[`HOLDFAST_PIPELINE_${name.toUpperCase().replaceAll("-", "_")}`]
-  // YAML has the key in one piece, or indented below "pipeline:".
+  // In YAML the key is either written in full or indented below "pipeline:".
   const inFile = new RegExp(`^pipeline(\\.|:.*\\r?\\n(([ \\t#].*)?\\r?\\n)*?[ \\t]+)${name}:[ \\t]*["']?true\\b`, "mi")
   return given ? /^(true|t|1)$/i.test(given.trim()) : inFile.test(configFile)
 }

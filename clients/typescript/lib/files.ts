@@ -11,12 +11,14 @@ export interface FileSourceOptions<T> extends OperatorOptions {
   /** Files, directories, or patterns such as `data/*.csv`. */
   path: Path | Path[]
   format: SourceFormat<T>
-  /** How often to look for new files, in ms or as in `"10 s"`. Without it, the source ends when it has read all files. */
+  /**
+   * How often to look for new files, in ms or as a string such as `"10 s"`. Without it, the source ends after reading all files.
+   */
   watch?: number | string
   properties?: Properties
 }
 
-/** Returns the absolute URL of a path. Nodes take it without escapes. */
+/** Returns the absolute URL of a path. The nodes expect it unescaped. */
 function location(path: Path): string {
   if (path instanceof URL) return location(path.protocol === "file:" ? fileURLToPath(path) : decodeURIComponent(path.href))
   if (!path) refuse(path, "a path")

@@ -5,7 +5,7 @@ import type { Codec } from "./columns.js"
 import { printSinkRow } from "./rowjson.js"
 import { fieldOf, type RowType, type UntypedRow, untypedRow } from "./rows.js"
 
-/** Properties of docs/formats.md or docs/connector-properties.md. They override the options beside them. */
+/** Properties from docs/formats.md or docs/connector-properties.md. They override the typed options. */
 export type Properties = Record<string, string | number | boolean | readonly string[] | undefined>
 
 /** A format in which a source reads values of type `T`. */
@@ -17,71 +17,71 @@ export interface SourceFormat<T> {
 /** A format in which a sink writes values of type `T`. */
 export interface SinkFormat<T> {
   readonly properties: Record<string, string>
-  /** Returns a value as a row, which the nodes then encode. */
+  /** Converts a value to a row, which the nodes then encode. */
   readonly toRow: (value: T) => string
 }
 
-/** A format of rows, for sources and sinks. Without a row type, a sink takes any object. */
+/** A row format, for sources and sinks. Without a row type, a sink accepts any object. */
 export interface Format<T> extends SourceFormat<T>, SinkFormat<string extends keyof T ? object : T> {
   readonly codec: RowType<T>
 }
 
-/** The options of all formats of rows. */
+/** The options common to all row formats. */
 export interface FormatOptions {
-  /** The zone of times that have no offset, such as `Europe/Berlin`. */
+  /** The time zone for times that have no offset, such as `Europe/Berlin`. */
   timeZone?: string
-  /** Whether a field without a column stops a sink, which is the default, or is dropped. */
+  /** Whether a field that has no column stops a sink (the default) or is dropped. */
   unknownFields?: "fail" | "ignore"
   properties?: Properties
 }
 
-/** The options of all text files. */
+/** The options common to all text files. */
 export interface TextOptions {
-  /** For a source, such as `windows-1252`. UTF-8 and UTF-16 need no option. */
+  /** The character encoding for a source, such as `windows-1252`. UTF-8 and UTF-16 need no option. */
   encoding?: string
-  /** For a sink. A source recognizes compressed files. */
+  /** The compression for a sink. A source detects compressed files automatically. */
   compression?: "none" | "gzip" | "zstd"
   properties?: Properties
 }
 
-/** The options of CSV. A source finds the delimiter and the notation of numbers and dates where they are unambiguous. */
+/** The CSV options. A source detects the delimiter and the number and date formats if they are unambiguous. */
 export interface CsvOptions extends FormatOptions, TextOptions {
   delimiter?: string
-  /** Whether a line names the columns; true by default. */
+  /** Whether a header line names the columns; true by default. */
   header?: boolean
   decimalSeparator?: "." | ","
-  /** How a source reads 01/02/2026. */
+  /** How a source interprets a date such as 01/02/2026. */
   dateOrder?: "DMY" | "MDY" | "YMD"
-  /** Keeps a spreadsheet from running a sink's text as a formula. */
+  /** Prevents spreadsheets from running text that the sink writes as a formula. */
   escapeFormulas?: boolean
 }
 
-/** The options of Parquet. */
+/** The Parquet options. */
 export interface ParquetOptions extends FormatOptions {
-  /** For a sink; `snappy` by default. */
+  /** The compression for a sink; `snappy` by default. */
   compression?: "snappy" | "zstd" | "gzip" | "uncompressed"
 }
 
-/** The options of a Schema Registry. `password` and `token` refer to secrets of the nodes: `${env:HOLDFAST_SECRET_NAME}`. */
+/** The Schema Registry options. `password` and `token` refer to secrets on the nodes: `${env:HOLDFAST_SECRET_NAME}`. */
 export interface RegistryOptions extends FormatOptions {
   user?: string
   password?: string
   token?: string
-  /** For a sink; `TOPIC-value` by default. */
+  /** The subject for a sink; `TOPIC-value` by default. */
   subject?: string
-  /** A source resolves Avro to this schema. A sink writes with it, instead of the subject's newest. */
+  /** A source resolves Avro data to this schema. A sink writes with this schema instead of the subject's latest. */
   schema?: string | object
   /** Lets a sink register `schema`. */
   autoRegister?: boolean
 }
 
-/** Merges properties as text, without those that are undefined. */
+/** Merges properties, converting values to strings and skipping undefined ones. */
 export function propertiesOf(...all: (Properties | undefined)[]): Record<string, string> {
   const given = all.flatMap((some) => Object.entries(some ?? {})).filter(([, value]) => value !== undefined)
   return Object.fromEntries(given.map(([name, value]) => [name, String(value)]))
 }
 
-/** Returns ms, or a text such as `"5 min"`, as a property. */
+/** Converts a number of ms, or a string such as `"5 min"`, to a property value. */
 export const interval = (time?: number | string) => (typeof time === "number" ? `${duration(time)} ms` : time)
 
 export const rowProperties = ({ timeZone, unknownFields, properties }: FormatOptions): Properties => ({
@@ -90,7 +90,7 @@ export const rowProperties = ({ timeZone, unknownFields, properties }: FormatOpt
   ...properties,
 })
 
-/** A row type, or columns in the notation of Flink SQL, whose rows are then untyped. */
+/** A row type, or columns in Flink SQL notation. In the second case the rows are untyped. */
 type Columns<T> = RowType<T> | string
 
 function rowFormat<T>(type: RowType<T> | undefined, own: Properties, options: FormatOptions = {}): Format<T> {

@@ -11,23 +11,23 @@ export type Next<T> = (value: T, at: Instance) => Pending
 
 let vertices = 0
 
-/** A step of the plan. Those with `work` are functions of the program; the node does the others. */
+/** A step of the plan. A step with `work` is a function of the program; the node runs all others. */
 export class Vertex {
   readonly order = vertices++
   readonly neighbours: Vertex[] = []
   readonly sides = new Map<SideOutput<unknown>, Tap<unknown>>()
   outputs = 0
-  /** The outputs that pass on the values of the call, to steps that can read references. */
+  /** The outputs that forward the call's values to steps that can read references. */
   readonly passing: number[] = []
   work?: Work
-  /** Of a window: the function that makes its accumulators. */
+  /** For a window, the function that computes its accumulators. */
   fold?: Vertex
-  /** The step of the node whose output this one decodes. Its first function goes by the uid of that step. */
+  /** The node's step whose output this step decodes. This step's first function is named after that step's uid. */
   decodes?: Vertex
   /** The names of the functions that have joined the step after its first one. */
   readonly joined: string[] = []
 
-  /** A step that `keeps` state or positions must have a uid of its own. Others are numbered where need be. */
+  /** A step that `keeps` state or positions must have a unique uid. Other steps get a numeric suffix if necessary. */
   constructor(
     readonly step: DeepPartial<Step> & { uid: string; onRecordError?: RecordErrorAction },
     readonly edges: Edge[],
@@ -40,18 +40,20 @@ export class Vertex {
   }
 }
 
-/** A place in a function step where values pass. Stateless functions join the step there, which saves a round trip each. */
+/**
+ * A point in a function step that values pass through. Stateless functions join the step there, which saves a round trip each.
+ */
 export class Tap<T> {
   readonly #consumers: Next<never>[] = []
 
-  /** Whoever puts values here has made them of bytes or has copied them, and keeps none. */
+  /** Whether the producer has decoded or copied the values and keeps no reference to them. */
   handsOver = false
-  /** The index in its step of the function that emits here. */
+  /** The index, within its step, of the function that emits here. */
   emitter = 0
-  /** The values have passed another tap of the same function, so a peek has seen them. */
+  /** Whether the values have already passed another tap of the same function, so that a peek has seen them. */
   repeats = false
 
-  /** With `given` the values are still those of the call, read by that codec, and need not be sent back. */
+  /** If `given` is set, the values are still the call's input, decoded with that codec, and need not be sent back. */
   constructor(
     readonly vertex: Vertex,
     readonly given?: Codec<unknown>,
@@ -61,7 +63,7 @@ export class Tap<T> {
     this.#consumers.push(consumer)
   }
 
-  /** Returns a value of this tap for a function that may change it or keep it. */
+  /** Returns a version of the value that a function may safely modify or keep. */
   own(value: T, at: Instance): T {
     return at.objectReuse || (this.handsOver && this.#consumers.length === 1) ? value : copy(value)
   }
@@ -74,12 +76,12 @@ export class Tap<T> {
     return pending
   }
 
-  /** A closure in `put` itself would cost every value an allocation. */
+  /** Separate from `put`, where a closure would cost an allocation per value. */
   #fanOut(value: T, at: Instance): Pending {
     return each(this.#consumers as Next<T>[], (consumer) => consumer(value, at))
   }
 
-  /** Emits what a function has returned: nothing for undefined, and all that a generator yields. */
+  /** Emits a function's result: nothing for undefined, and every yielded value for a generator. */
   putResult(result: unknown, at: Instance): Pending {
     return after(result, (value) => {
       if (typeof value === "object" && types.isGeneratorObject(value)) return each(value, (one) => this.put(one as T, at))
@@ -88,7 +90,7 @@ export class Tap<T> {
   }
 }
 
-/** The fields that options give a step. */
+/** Returns the fields of a step that come from its options. */
 export const placed = (options: OperatorOptions, uid: string) => ({
   uid: options.uid ?? uid,
   parallelism: options.parallelism,
@@ -96,7 +98,7 @@ export const placed = (options: OperatorOptions, uid: string) => ({
   onRecordError: options.onRecordError,
 })
 
-/** A function step that takes an output of a step of the node, and is where the functions behind that one run. */
+/** Creates a function step that reads an output of one of the node's steps. The downstream functions run in it. */
 export function behind<T>(from: Vertex, read: (at: Instance, tap: Tap<T>) => Pending, given?: Codec<T>, output = 0): Tap<T> {
   const step = { ...placed(from.step, ""), uid: `${from.step.uid}-${output ? "late" : "functions"}`, function: {} }
   const tap = new Tap<T>(new Vertex(step, [{ from, output }], false), given)
@@ -106,13 +108,13 @@ export function behind<T>(from: Vertex, read: (at: Instance, tap: Tap<T>) => Pen
   return tap
 }
 
-/** Calls `f` with a value at once, or when it has come. */
+/** Calls `f` with the value immediately, or once the promise resolves. */
 export function after<T>(value: T | PromiseLike<T>, f: (value: T) => Pending): Pending {
   const waits = typeof value === "object" && typeof (value as PromiseLike<T> | null)?.then === "function"
   return waits ? Promise.resolve(value).then(f) : f(value as T)
 }
 
-/** Calls `f` for one item after the other, and waits only where it must. */
+/** Calls `f` for each item in order, and awaits only when necessary. */
 export function each<T>(items: Iterable<T> | AsyncIterable<T>, f: (item: T) => Pending): Pending {
   const rest = async (first: Pending, others: Iterable<T> | AsyncIterable<T>) => {
     await first
@@ -127,7 +129,7 @@ export function each<T>(items: Iterable<T> | AsyncIterable<T>, f: (item: T) => P
   return undefined
 }
 
-/** All steps that are connected with these, each behind its inputs, and the work of each. */
+/** Returns all steps connected to the given ones, each after its inputs, and the work of each. */
 export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Step[]; works: (Work | undefined)[] } {
   const found = new Set(ends)
   for (const vertex of found) for (const neighbour of vertex.neighbours.concat(vertex.fold ?? [])) found.add(neighbour)
@@ -153,7 +155,7 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
   return { steps, works }
 }
 
-/** Adds a name to those that are taken, with a number if need be, and returns it. */
+/** Reserves a name, adding a numeric suffix if it is taken, and returns it. */
 function claim(name: string, taken: Set<string>): string {
   let free = name
   for (let n = 2; taken.has(free); n++) free = `${name}-${n}`

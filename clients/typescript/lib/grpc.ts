@@ -8,14 +8,14 @@ export interface GrpcStream {
   write(message: Uint8Array): void
   /** Yields the node's messages, and calls `heard` whenever bytes arrive. */
   messages(heard?: () => void): AsyncGenerator<Uint8Array>
-  /** Returns the status with which the node has ended the stream. All fields are empty until then. */
+  /** Returns the status with which the node ended the stream. All fields are empty until then. */
   status(): { code: string; text: string; reason: string }
-  /** Says that no further message will be written. */
+  /** Signals that no more messages will be written. */
   end(): void
   cancel(): void
 }
 
-/** Cuts the bytes of a stream into gRPC's messages: a byte of flags, the length, and the message. */
+/** Splits a byte stream into gRPC messages, each framed as a flags byte, the length, and the payload. */
 async function* messages(chunks: AsyncIterable<Buffer>, heard?: () => void): AsyncGenerator<Uint8Array> {
   let [part, filled, isHeader] = [new Uint8Array(5), 0, true]
   for await (const chunk of chunks) {

@@ -27,10 +27,10 @@ export interface SideOutput<T> {
   readonly codec: Codec<T>
 }
 
-/** A timer of the key. Times are ms since 1970. Timers that differ in any field are different ones. */
+/** A timer of the current key. Times are ms since 1970. Timers that differ in any field are distinct. */
 export interface Timer {
   time: number
-  /** It fires by the clock of the nodes, and not by the watermark. */
+  /** Whether the timer fires by the nodes' clock instead of the watermark. */
   processingTime?: boolean
   name?: string
 }
@@ -41,17 +41,17 @@ export interface Timer {
  */
 export interface Context<K = undefined> {
   readonly key: K
-  /** This and the two other times are ms since 1970. They need the option `time` or `onTimer`. */
+  /** The timestamp. Like the other two times, it is in ms since 1970 and needs the option `time` or `onTimer`. */
   readonly timestamp: number
   /**
    * The watermark: -Infinity at first, and Infinity at the end of time. In `onTimer` it is the watermark that fired the
    * timer.
    */
   readonly watermark: number
-  /** The clock of the nodes. */
+  /** The time on the nodes' clock. */
   readonly processingTime: number
   readonly subtask: { jobName: string; subtaskIndex: number; parallelism: number; restored: boolean }
-  /** Makes the function's own counters, gauges and histograms. The group and its metrics may be kept until `close`. */
+  /** Creates the function's own counters, gauges and histograms. The group and its metrics may be kept until `close`. */
   readonly metrics: MetricGroup
   /** Writes to the program's log. The lines also appear in the console and in `holdfast logs --cluster`. */
   readonly log: Logger
@@ -60,25 +60,25 @@ export interface Context<K = undefined> {
   emit<T>(to: SideOutput<T>, value: T): void
 }
 
-/** Nothing where the work is done already, so that functions which do not wait cost no promise. */
+/** Undefined if the work is already done, so that synchronous functions do not allocate a promise. */
 export type Pending = Promise<unknown> | undefined
 
 /** What the program does for a step. */
 export interface Work {
   record?(at: Instance): Pending
   timer?(timer: Timer, at: Instance): Pending
-  /** Comes after the last record of a call. */
+  /** Called after the last record of a call. */
   batch?(at: Instance): unknown
-  /** These two answer the calls for a source of the program. */
+  /** This method and the next answer the calls for a source that the program reads. */
   splits?(at: Instance): Promise<Answer[]>
   poll?(at: Instance): Promise<Answer[]>
-  /** Takes a batch of committed output. */
+  /** Receives a batch of committed output. */
   deliver?(batch: DeliverResponse, signal: AbortSignal): Promise<Rejection[]>
   hooks?: Partial<Record<"open" | "snapshot" | "close", (states: never, context: never) => unknown>>
   states?: Declarations
   key?: Codec<unknown>
   time?: boolean
-  /** The policies of the step and of the job for records that fail. */
+  /** The step's and the job's policies for failed records. */
   policy?: RecordErrorAction
   jobPolicy?: RecordErrorAction
   /** The uid of the step, and the names of its functions. */
@@ -102,26 +102,26 @@ export class Instance implements Context<unknown> {
   records = Records.create()
   cells = cellsOf(this.call)
   reply = new Reply(0n)
-  /** The record or current timer, as an index into those of the call. */
+  /** The index of the current record or timer within the call. */
   row = -1
-  /** The time that the program has given the current record. */
+  /** The timestamp that the program has assigned to the current record. */
   assigned: bigint | undefined
-  /** What the current function has for side outputs. */
+  /** The values that the current function has emitted to side outputs. */
   emitted: [SideOutput<unknown>, unknown][] = []
-  /** What a sink has taken of this call. */
+  /** The values that a sink has collected from this call. */
   taken: unknown[] = []
   /** A reference to the current record's value as it was read, until an output uses it. */
   given: string | undefined
-  /** By key index: the earliest timer of event time that this call has set. */
+  /** The earliest event-time timer that this call has set, by key index. */
   readonly #firstTimers = new Map<number, bigint>()
   readonly #readers = new Map<Codec<unknown>, Codec<unknown>>()
 
   constructor(
     private readonly work: Work,
     readonly objectReuse = false,
-    /** All instances of an attempt have the same. */
+    /** Shared by all instances of an attempt. */
     readonly references = new References(),
-    /** Reads a list or map that the call with this id has left out. */
+    /** Reads a list or map that was omitted from the call with this id. */
     private readonly read?: (id: bigint, read: Read) => Found,
   ) {
     this.probe = new Probe(work.functions, work.uid)
@@ -174,7 +174,7 @@ export class Instance implements Context<unknown> {
     return this.cells.values.read(this.#readers.get(codec) as Codec<T>, this.row)
   }
 
-  /** The messages that answer a call; a failure if the program's code throws. */
+  /** Returns the messages that answer a call. They report a failure if the program's code throws. */
   async answer(call: Call): Promise<Answer[]> {
     try {
       this.probe.begin(call.peeks)
@@ -240,7 +240,7 @@ export class Instance implements Context<unknown> {
     return this.reply.finish([])
   }
 
-  /** A call that is under way ends after the current record. */
+  /** Closes the instance. A running call ends after the current record. */
   async close(): Promise<void> {
     if (this.#closed) return
     this.#closed = true

@@ -9,21 +9,27 @@ import { recordErrors } from "./policyspec.js"
 import { type Gives, type ProcessFunction, type ProcessOptions, processStep } from "./process.js"
 import type { Declarations } from "./state.js"
 
-/** The settings of a job. Any that are left out come from `HOLDFAST_*` variables and the configuration file. */
+/** The settings of a job. Omitted settings come from `HOLDFAST_*` variables and the configuration file. */
 export interface JobOptions {
   name: string
-  /** In ms. Operator state and the guarantees of sinks need checkpoints. */
+  /** The checkpoint interval in ms. Operator state and sink guarantees need checkpoints. */
   checkpointInterval?: number
   parallelism?: number | "auto"
   /** The number of key groups. A new job gets 720 on `rocksdb`, and otherwise 128. */
   maxParallelism?: number
   /** What happens when a function throws, in operators that have no policy of their own. By default the job restarts. */
   onRecordError?: RecordErrorAction
-  /** Only records move event time. Each window then has one result, and the last one waits for a later record (docs/time.md). */
+  /**
+   * Lets only records advance event time. Each window then has one result, and the last window waits for a later record
+   * (docs/time.md).
+   */
   strictTime?: boolean
-  /** Passes values between functions without a copy. No function may then change or keep a value that another one sees. */
+  /**
+   * Passes values between functions without copying them. A function must then not modify or keep a value that another function
+   * sees.
+   */
   objectReuse?: boolean
-  /** Any other key for jobs of docs/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
+  /** Any other job setting from docs/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
   settings?: Record<string, string | number | boolean | undefined>
 }
 
@@ -38,8 +44,7 @@ export class Sink {
   constructor(readonly vertex: Vertex) {}
 
   /**
-   * Makes a job of everything that is connected to this sink, including other sinks. `others` adds parts that are not
-   * connected.
+   * Creates a job from everything connected to this sink, including other sinks. `others` adds parts that are not connected.
    */
   job(options: JobOptions, ...others: Sink[]): Job {
     const { name, checkpointInterval, maxParallelism, onRecordError } = options
@@ -65,7 +70,9 @@ export class Sink {
   }
 }
 
-/** The function for an operator that the job of another program has left `elsewhere`. With `key` its context has the key. */
+/**
+ * Defines the function for an operator that another program's job declares with `elsewhere`. With `key`, its context has the key.
+ */
 export function operator<In, Out, D extends Declarations, K = undefined>(
   { uid, takes, gives, key }: { uid: string; takes: Codec<In>; gives: Codec<Out>; key?: Codec<K> },
   states: D,
@@ -78,7 +85,7 @@ export function operator<In, Out, D extends Declarations, K = undefined>(
   return new Sink(tap.vertex)
 }
 
-/** Makes a program that submits no job, but supplies these functions to the job of that name, and ends with it. */
+/** Creates a program that submits no job. It supplies these functions to the job with that name, and ends when that job ends. */
 export function attach(name: string, first: Sink, ...others: Sink[]): Job {
   const { plan, works } = first.job({ name }, ...others)
   return { plan: { ...plan, attach: true }, works }

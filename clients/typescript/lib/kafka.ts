@@ -5,12 +5,12 @@ import type { Instance } from "./instance.js"
 import type { KafkaOptions, KafkaSinkOptions } from "./options.js"
 import type { Row } from "./reply.js"
 
-/** A place in each partition: an end, the group's offsets, a time, or given offsets. */
+/** A position in each partition: its start or end, the group's offsets, a time, or explicit offsets. */
 export type KafkaOffsets = "earliest" | "latest" | "committed" | Date | { topic: string; partition: number; offset: bigint }[]
 
 /** What a source reads. */
 export interface KafkaSourceOptions extends KafkaOptions {
-  /** Names, or a pattern for whole names in RE2's syntax. */
+  /** Topic names, or an RE2 pattern that must match the whole name. */
   topics: string | string[] | { pattern: string }
   groupId?: string
   /**
@@ -22,7 +22,7 @@ export interface KafkaSourceOptions extends KafkaOptions {
   stop?: KafkaOffsets
 }
 
-/** A record that was read. A null value is a deleted row. */
+/** A record read from Kafka. A null value marks a deleted row. */
 export interface KafkaMessage {
   value: Buffer | null
   key: Buffer | null
@@ -34,7 +34,7 @@ export interface KafkaMessage {
   offset: bigint
 }
 
-/** A record to write. Without a partition the key decides. */
+/** A record to write. If it has no partition, its key determines the partition. */
 export interface KafkaRecord {
   value: Encoded | null
   key?: Encoded | null
@@ -81,7 +81,7 @@ export function message({ cells, records, row }: Instance): KafkaMessage {
   }
 }
 
-/** Bytes are copied, since a function may use its buffer again for the next record. */
+/** Bytes are copied, since a function may reuse its buffer for the next record. */
 const part = (data: Encoded | null) =>
   data === null ? null : data instanceof Uint8Array ? Buffer.from(data) : string.encode(data)
 

@@ -4,7 +4,9 @@ import { warnOnce } from "./copies.js"
 
 const MOST_SHAPES = 1024
 
-/** Makes the encoder of a stream's keys. Keys are equal if their bytes are, so it warns of objects with their fields in two orders. */
+/**
+ * Creates the encoder for a stream's keys. Keys are compared by their bytes, so it warns about objects whose field order varies.
+ */
 export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
   const orders = new Map<string, string>()
   function watch(part: unknown): void {

@@ -20,18 +20,21 @@ export interface Histogram {
 }
 
 /**
- * Makes the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast metrics`, and
+ * Creates the metrics of a function. They appear on the nodes' Prometheus endpoint, in the console and in `holdfast metrics`, and
  * start from zero in each attempt. Asking for a name again returns the same metric.
  *
- * A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Further ones cause a warning, and are not reported.
+ * A subtask reports up to 200 metrics, with names and groups of up to 128 bytes. Additional metrics cause a warning and are not
+ * reported.
  */
 export interface MetricGroup {
   /** Returns a subgroup. Its name is the names of all enclosing groups and the given ones, joined by dots. */
   addGroup(...names: string[]): MetricGroup
   counter(name: string): Counter
-  /** Reports what `value` returns. It is called about once a second, and cannot read keyed state. */
+  /** Reports the result of `value`, which is called about once a second and cannot read keyed state. */
   gauge(name: string, value: () => number): void
-  /** The buckets have these upper bounds: by default 0.001, 0.002, 0.005, 0.01 and so on up to a million. */
+  /**
+   * Returns a histogram whose buckets have these upper bounds: by default 0.001, 0.002, 0.005, 0.01 and so on up to a million.
+   */
   histogram(name: string, bounds?: number[]): Histogram
 }
 
@@ -112,7 +115,7 @@ export class Registry {
     return [...this.#all.values()].map(({ group, name, metric }) => ({ group, name, ...metric.read() }))
   }
 
-  /** Returns the metric of a name, and makes it if there is none. A metric beyond the limits works, but is not kept. */
+  /** Returns the metric with this name, creating it if necessary. A metric beyond the limits works, but is not kept. */
   #get<M extends Readable>(kind: string, group: string, name: string, make: () => M): M {
     const id = `${kind} ${group.length} ${group} ${name}`
     const known = this.#all.get(id)

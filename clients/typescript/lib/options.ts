@@ -14,26 +14,26 @@ export interface OperatorOptions {
 }
 
 /**
- * Says how a record is retried; times are in ms. Any that are left out come from the keys `execution.record-errors.retry.*`.
+ * Configures how a record is retried; times are in ms. Omitted options come from the keys `execution.record-errors.retry.*`.
  */
 export interface RetryOptions {
-  /** The first wait, 100 by default. Each further one is twice as long. */
+  /** The first delay; 100 by default. It doubles with each retry. */
   initialBackoff?: number
-  /** The longest wait, 10000 by default. */
+  /** The longest delay; 10000 by default. */
   maxBackoff?: number
-  /** How long a record may fail until the job restarts, 5 minutes by default. */
+  /** How long a record may keep failing before the job restarts; 5 minutes by default. */
   timeout?: number
-  /** Chooses the errors after which to try again. For others the policy of the job applies. */
+  /** Selects the errors that are retried. The job's policy applies to all others. */
   if?(error: unknown): boolean
 }
 
 /**
  * What happens when a function throws: the job restarts, or the record is skipped, retried, or kept as a dead letter in this
- * topic or directory. The same holds for the result of a window, the pair of a join and a timer.
+ * topic or directory. The same applies to window results, joined pairs and timers.
  */
 export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | KafkaSinkOptions | FileSinkOptions<UntypedRow>
 
-/** How the nodes reach Kafka: they connect to it, and the program does not. */
+/** How the nodes reach Kafka. The program itself does not connect to it. */
 export interface KafkaOptions extends OperatorOptions {
   bootstrapServers: string
   /** Kafka properties from docs/kafka.md, such as `security.protocol`. */
@@ -42,7 +42,7 @@ export interface KafkaOptions extends OperatorOptions {
 
 /** Where a sink writes. */
 export interface KafkaSinkOptions extends KafkaOptions {
-  /** The topics. Records that name none go to the first. With exactly-once, records may name only these. */
+  /** The topics. A record without a topic goes to the first one. With exactly-once, records may name only these topics. */
   topics: string | string[]
   /** The default is `none`. The others need checkpoints. */
   guarantee?: "none" | "at-least-once" | "exactly-once"
@@ -56,11 +56,11 @@ export interface FileSinkOptions<T> extends OperatorOptions {
   /** The directory. */
   path: Path
   format: SinkFormat<T>
-  /** Makes subdirectories for columns or functions of time: `["country", "hour(at)"]`. */
+  /** Creates subdirectories by columns or by functions of time: `["country", "hour(at)"]`. */
   partitionBy?: string | string[]
-  /** How long rows wait for their file at most, in ms or as in `"5 min"`, which is the default. */
+  /** The longest time that rows wait to be written to a file, in ms or as a string such as `"5 min"` (the default). */
   rollover?: number | string
-  /** Rows are written once they make this size, in bytes or as in `"128 mb"`, which is the default. */
+  /** Rows are written once they reach this size, in bytes or as a string such as `"128 mb"` (the default). */
   fileSize?: number | string
   properties?: Properties
 }

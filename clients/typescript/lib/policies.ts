@@ -1,15 +1,18 @@
 import type { RecordErrorAction, RetryOptions } from "./options.js"
 
-/** Undoes what the record did, waits, and tries it again: for the outage of a database or a service. It is never skipped. */
+/**
+ * Undoes the record's effects, waits, and retries it. Use it to outlast the outage of a database or a service. The record is
+ * never skipped.
+ */
 export const retry = (options: RetryOptions = {}): RecordErrorAction => ({ retry: options })
 
 export const retryOf = (action?: RecordErrorAction) =>
   typeof action === "object" && "retry" in action ? action.retry : undefined
 
-/** A row does not fit the type of its source, so no retry or restart can help (rule S23). */
+/** Thrown when a row does not fit its source's type, so that no retry or restart can help (rule S23). */
 export class UnreadableRow extends TypeError {}
 
-/** Reports whether a policy is a retry that is not meant for this error. A test that throws counts as no. */
+/** Reports whether a policy is a retry that does not apply to this error. A predicate that throws counts as returning false. */
 export function declines(action: RecordErrorAction | undefined, error: unknown): boolean {
   try {
     return !(retryOf(action)?.if?.(error) ?? true)

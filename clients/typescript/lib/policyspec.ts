@@ -4,7 +4,7 @@ import type { DeepPartial, RecordErrors } from "./generated/simple.js"
 import { kafkaSink } from "./kafka.js"
 import type { RecordErrorAction } from "./options.js"
 
-/** Returns a policy for failed records as the nodes take it. */
+/** Converts a policy for failed records to the form that the nodes expect. */
 export function recordErrors(action?: RecordErrorAction): DeepPartial<RecordErrors> | undefined {
   if (typeof action !== "object") return action && { action }
   if ("path" in action) return { action: "dead-letter", deadLetterRows: fileSink(action) }

@@ -8,7 +8,7 @@ export interface PostgresSinkOptions<T> extends OperatorOptions, FormatOptions, 
   url: string
   /** An existing table, as `table` or `schema.table`. */
   table: string
-  /** Refers to a secret of the nodes: `${env:HOLDFAST_SECRET_NAME}` or `${file:NAME}`. */
+  /** A reference to a secret on the nodes: `${env:HOLDFAST_SECRET_NAME}` or `${file:NAME}`. */
   password?: string
 }
 

@@ -3,16 +3,16 @@ import { inspect } from "node:util"
 import type { FunctionReport, Log, Sample } from "./generated/simple.js"
 import { Registry } from "./metrics.js"
 
-/** Takes lines of a log. `console` will do, and so will most loggers. */
+/** Receives log lines. `console` fits this type, as do most loggers. */
 export type Logger = Record<"info" | "warn" | "error", (text: string) => void>
 
 /** The values of `Times.running` that name no function. */
 export const [IDLE, CLOSED] = [-1, -2]
-/** A prime number of ms does not keep step with timers of user code. */
+/** The sampling interval in ms. A prime number avoids running in step with the timers of user code. */
 const SAMPLE_EVERY = 23
 const [TEXT_LENGTH, LINE_LENGTH, MAX_LINES] = [1025, 4097, 100]
 
-/** Memory that two threads share: the index of the function that is running, and the ms of each function so far. */
+/** Memory that two threads share: the index of the running function, and the ms spent in each function so far. */
 export type Times = { running: Int32Array; busyMs: BigUint64Array }
 
 /** Samples the times of instances until they are closed. It runs in the connection's thread, which user code cannot block. */
@@ -36,11 +36,11 @@ export function startSampler(): (times: Times) => void {
 export class Probe {
   readonly times: Times
   readonly registry = new Registry()
-  /** How many more samples the current call wants, by name. Undefined while nobody looks. */
+  /** The number of samples that the current call still wants, by name. Undefined while no peek is active. */
   peeks: Map<string, number> | undefined
   samples: Sample[] = []
 
-  /** A peek at the step's `uid` means its first function. */
+  /** A peek at the step's `uid` refers to its first function. */
   constructor(
     private readonly names: string[] = [],
     private readonly uid = "",
@@ -66,7 +66,7 @@ export class Probe {
     }
   }
 
-  /** Only the first function of a step has a context, so all metrics are its own. */
+  /** Only the first function of a step has a context, so all metrics belong to it. */
   report(instance: number): FunctionReport[] {
     return this.names.map((name, i) => ({
       instance,
@@ -78,7 +78,7 @@ export class Probe {
   }
 }
 
-/** Returns a value as text. Looking at a value never fails a job. */
+/** Formats a value as text. Inspecting a value never fails a job. */
 function shown(value: unknown): string {
   try {
     return typeof value === "string" ? value : inspect(value, { depth: 5, breakLength: Infinity, compact: true })

@@ -20,7 +20,7 @@ export type Gives<T> = T | Nothing | Promise<T | Nothing> | Generator<T> | Async
 
 /** The options and hooks of a process function, apart from its states. All these functions may be async. */
 export interface ProcessOptions<K, D, R> extends OperatorOptions {
-  /** Lets the function set timers, and is called for each that is due, with the state of its key. */
+  /** Enables timers. It is called for each due timer, with the state of the timer's key. */
   onTimer?: ProcessFunction<K, Timer, D, R>
   /** Lets a function without timers read the times of its context. */
   time?: boolean
@@ -35,7 +35,7 @@ export interface ProcessOptions<K, D, R> extends OperatorOptions {
 /** One input of a function: the codecs of its values and keys, and what is called for it. */
 export type Argument = { codec: Codec<unknown>; key?: Codec<unknown>; f: ProcessFunction<never, never, never, unknown> }
 
-/** Makes the step of a process function. */
+/** Creates the step for a process function. */
 export function processStep<K, D extends Declarations, Out>(
   edges: Edge[],
   args: Argument[],

@@ -17,8 +17,8 @@ export interface QueryEntry<K, V> {
 }
 
 /**
- * Reads one state from the newest completed checkpoint, so a failure never takes an answer back. Its methods reject with a
- * {@link HoldfastError} if a node refuses the query, or if none answers in time.
+ * Reads one state from the latest completed checkpoint, so a failure never invalidates a result. Its methods reject with a {@link
+ * HoldfastError} if a node refuses the query, or if no node responds in time.
  */
 export interface StateQuery<K, V> {
   get(key: K): Promise<QueryEntry<K, V>>
@@ -26,7 +26,7 @@ export interface StateQuery<K, V> {
   getMany(keys: Iterable<K>): Promise<QueryEntry<K, V>[]>
   /** `next` is the token of the next page, and empty after the last one. A large list or map may continue there. */
   page(token?: string, size?: number): Promise<{ entries: QueryEntry<K, V>[]; next: string }>
-  /** Returns a query for the working state, which is fresher but goes back after a failure. */
+  /** Returns a query for the working state, which is fresher but is rolled back after a failure. */
   live(): StateQuery<K, V>
 }
 
@@ -50,7 +50,7 @@ export interface QueryTarget<K> {
 export class QueryClient {
   readonly #nodes: QueryNodes
 
-  /** While nodes fail, a query is retried for `timeout` ms. `env` takes the place of `process.env`. */
+  /** While nodes fail, a query is retried for `timeout` ms. `env` replaces `process.env`. */
   constructor({ env = process.env, timeout = 30_000 }: { env?: Environment; timeout?: number } = {}) {
     this.#nodes = new QueryNodes(access(env), timeout)
   }

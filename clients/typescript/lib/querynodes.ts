@@ -7,7 +7,7 @@ import { QueryRequest, QueryResponse } from "./generated/simple.js"
 import { openStream } from "./grpc.js"
 import { HoldfastError } from "./run.js"
 
-/** The ms for one node, and between two rounds over all nodes. */
+/** The timeout for one node and the pause between two rounds over all nodes, in ms. */
 const [TRY, PAUSE] = [10_000, 100]
 /** The gRPC statuses that may come without a reason. A broken connection has no status. */
 const CODES: Record<string, string> = {
@@ -47,7 +47,7 @@ export class QueryNodes {
       if ("entries" in answer) return answer
       tooOld = CODES[answer.code] === "UNIMPLEMENTED" ? tooOld + 1 : 0
       if (tooOld ? tooOld === addresses.length : CODES[answer.code] !== "UNAVAILABLE") throw errorOf(answer)
-      if (!cause || answer.reason) cause = answer // a node says more than a broken connection
+      if (!cause || answer.reason) cause = answer // a node's error is more informative than a broken connection
       this.#current = at + 1
       if ((tries + 1) % addresses.length === 0) await sleep(PAUSE)
       if (performance.now() >= deadline) throw errorOf(cause)

@@ -3,7 +3,7 @@ import type { Codec } from "./columns.js"
 
 const jsonCodecs = new WeakSet<object>()
 
-/** Marks a codec that writes JSON, and gives plain objects, arrays, texts and numbers back as they were. */
+/** Marks a JSON codec as one that preserves plain objects, arrays, strings and numbers. */
 export function keepsPlainValues<T>(codec: Codec<T>): Codec<T> {
   jsonCodecs.add(codec)
   return codec
@@ -14,17 +14,17 @@ export const hasReferences = (codec: Codec<unknown>): boolean => jsonCodecs.has(
 
 /** Even with six bytes for each character, an encoded value of this size is within all limits. */
 const VALUE_BYTES = 256 << 10
-/** Further values of a round are encoded, so that the node's limits for memory apply to them. */
+/** Beyond this size, the values of a round are encoded, so that the node's memory limits apply to them. */
 const ROUND_BYTES = 32 << 20
 const [PART_BYTES, DEPTH] = [32, 32]
 const ZERO = 0x30
 
-/** The values of one attempt's current round. A reference is a NUL, with which no JSON begins, and an index in decimal digits. */
+/** The values of one attempt's current round. A reference is a NUL, which cannot start JSON, followed by a decimal index. */
 export class References {
   #values: unknown[] = []
   #round = 0n
   #bytes = 0
-  /** How many bytes the current copy may still take; below 0 if it has failed. */
+  /** The bytes left for the current copy; negative if the copy has failed. */
   #room = 0
 
   /** Drops the values of earlier rounds. A sink's call belongs to no round. */
@@ -35,7 +35,7 @@ export class References {
     this.#bytes = 0
   }
 
-  /** Keeps a copy of a value, and returns the reference to it; undefined if the value must be encoded. */
+  /** Keeps a copy of a value and returns a reference to it, or undefined if the value must be encoded. */
   keep(value: unknown): string | undefined {
     if (this.#bytes > ROUND_BYTES) return undefined
     const kept = this.#copy(value)
@@ -45,8 +45,8 @@ export class References {
   }
 
   /**
-   * Returns a codec that also reads references. A window may send one reference several times, so with `again` each reading
-   * gives a new copy. Otherwise the reader gets the value that was kept.
+   * Returns a codec that also reads references. A window may send one reference several times, so with `again` each read returns
+   * a new copy. Otherwise the reader gets the stored value itself.
    */
   reading<T>(codec: Codec<T>, again: boolean): Codec<T> {
     if (!hasReferences(codec)) return codec
@@ -67,7 +67,7 @@ export class References {
     return this.#part(value, 0)
   }
 
-  /** Gives what encoding and decoding would give, for small values whose encoding cannot fail. */
+  /** Returns the same result as encoding and then decoding, for small values whose encoding cannot fail. */
   #part(value: unknown, depth: number): unknown {
     this.#room -= typeof value === "string" ? PART_BYTES + value.length : PART_BYTES
     if (typeof value === "string" || typeof value === "boolean" || value === null) return value

@@ -1,7 +1,7 @@
 import { column, type Encoded, mostBytes } from "./columns.js"
 import { Answer, type Operation, type TimerOperation } from "./generated/simple.js"
 
-/** A record that a function emits. Without a value it keeps that of its cause. */
+/** A record that a function emits. If it has no value, it keeps the value of the record that caused it. */
 export interface Row {
   cause: number
   value?: Encoded | null
@@ -14,21 +14,21 @@ export interface Row {
 export type Change = { key: number; operation: Operation; value: Buffer | null; mapKey?: Buffer }
 type TimerChange = { key: number; operation: TimerOperation; time: bigint; name: string }
 
-/** A node takes messages of 4 MiB. The rest is room for the frames of 256 outputs and 256 states. */
+/** A node accepts messages of up to 4 MiB. The margin leaves room for the frames of 256 outputs and 256 states. */
 const MESSAGE_BYTES = 4 * 1024 * 1024 - 64 * 1024
-/** The largest value of state, which travels in a larger message. The node checks the lower limits of some backends. */
+/** The largest state value, which is sent in a larger message. Some backends have lower limits, which the node checks. */
 export const STATE_BYTES = 16 * 1024 * 1024
-/** More than the lengths, indexes and times of a row take. */
+/** An upper bound on the size of a row's lengths, indexes and times. */
 const ROW_BYTES = 48
 
-/** Collects the answer to a call, in as many messages as it needs. */
+/** Collects the reply to a call, in as many messages as necessary. */
 export class Reply {
   readonly #messages: Answer[] = []
   #outputs: Row[][] = []
   #changes: Change[][] = []
   #timers: TimerChange[] = []
   #size = 0
-  /** The records that the call has left out, because they are behind a timer that it has set. */
+  /** The records that the call has postponed, because they must wait for a timer that it has set. */
   readonly postponed: number[] = []
 
   constructor(private readonly id: bigint) {}
@@ -97,7 +97,7 @@ export class Reply {
   }
 }
 
-/** Refuses what no message could carry. */
+/** Rejects data that is too large for any message. */
 export function checkSize(bytes: number, limit = MESSAGE_BYTES): void {
   if (bytes > limit) throw new RangeError(`${bytes} bytes are too many for one value: at most ${limit}`)
 }

@@ -2,7 +2,7 @@
 import { inField, mapValues, refuse } from "./codecs.js"
 import { hidesContent } from "./copies.js"
 
-/** Starts a string that holds the digits of a number. It is half of a surrogate pair, which no valid text has. */
+/** The prefix of a string that holds the digits of a number. It is an unpaired surrogate, which no valid text contains. */
 const MARK = "\udfff"
 const MAY_LOSE_DIGITS = /(?:\d{16}|\.\d+|\d[eE][-+]?\d+)\s*(?:[,}\]]|$)/
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?/g
@@ -28,10 +28,10 @@ export function untyped(value: unknown): unknown {
   return /[.eE]/.test(digits) || Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits)
 }
 
-/** Returns a value in the form that rows have. A field that is undefined is absent. */
+/** Formats a value as a row. Undefined fields are omitted. */
 export const printRow = (value: unknown): string => print(value, false)
 
-/** Is {@link printRow} for sinks: it marks bytes, so that they differ from text (docs/simple-mode.md, S25). */
+/** Like {@link printRow}, but for sinks: it marks bytes to distinguish them from text (docs/simple-mode.md, S25). */
 export const printSinkRow = (value: unknown): string => print(value, true)
 
 function print(value: unknown, marks: boolean): string {

@@ -1,4 +1,4 @@
-// The types of rows. Each is a codec, so rows can also be kept in states.
+// Row types. Each is a codec, so rows can also be kept in state.
 import { boolean, bytes, float64, inField, int64, integer, mapValues, refuse, SAFE, string } from "./codecs.js"
 import type { Codec } from "./columns.js"
 import { literal, parseRow, printRow, untyped } from "./rowjson.js"
@@ -6,12 +6,12 @@ import { literal, parseRow, printRow, untyped } from "./rowjson.js"
 /** The type of a codec's values: `type Order = Infer<typeof Order>`. */
 export type Infer<C> = C extends Codec<infer T> ? T : never
 
-/** A row without declared fields. It has the values of JSON, and bigints for integers beyond 2^53. */
+/** A row without declared fields. It holds JSON values, with bigints for integers beyond 2^53. */
 export type UntypedRow = Record<string, unknown>
 
 /** The type of a field of a row. */
 export interface FieldType<T> extends Codec<T> {
-  /** The type in the notation of Flink SQL. */
+  /** The type in Flink SQL notation. */
   readonly sql: string
   readonly nullable?: true
   readonly optional?: true
@@ -21,9 +21,9 @@ export interface FieldType<T> extends Codec<T> {
 
 /** The type of a whole row, or of a nested one. */
 export interface RowType<T> extends FieldType<T> {
-  /** The fields in the notation of Flink SQL, if they are declared. */
+  /** The fields in Flink SQL notation, if they are declared. */
   readonly columns?: string
-  /** The same row, in which any field may be absent. */
+  /** The same row type with every field optional. */
   readonly partial: FieldType<Partial<T>>
 }
 
@@ -99,13 +99,13 @@ export function fieldOf<T>(codec: Codec<T>): FieldType<T> {
     : refuse(codec, "the type of a field, such as string, int64, decimal, row() or anyJson")
 }
 
-/** Gives a field another column type in files: `sqlType("DECIMAL(12, 2)", decimal)`, `sqlType("INT", integer)`. */
+/** Overrides a field's column type in files: `sqlType("DECIMAL(12, 2)", decimal)`, `sqlType("INT", integer)`. */
 export const sqlType = <C extends Codec<unknown>>(sql: string, of: C) =>
   ({ ...fieldOf(of), sql }) as C extends FieldType<unknown> ? C : FieldType<Infer<C>>
 
 /** An exact number as text, such as `"12.50"`. A Parquet sink needs its precision: see {@link sqlType}. */
 export const decimal: FieldType<string> = fieldType("DECIMAL", (value) => matching(value, NUMBER, "a decimal number"))
-/** An instant. A Date cuts off digits after the millisecond; `sqlType("TIMESTAMP_LTZ(6)", string)` keeps them. */
+/** An instant. A Date truncates it to milliseconds; `sqlType("TIMESTAMP_LTZ(6)", string)` keeps the remaining digits. */
 export const timestamp: FieldType<Date> = fieldType("TIMESTAMP_LTZ(3)", toDate)
 /** A date and time without a zone, such as `"2026-03-29T01:30:00"`. */
 export const localTimestamp: FieldType<string> = sqlType("TIMESTAMP(6)", string)

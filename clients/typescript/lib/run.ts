@@ -25,7 +25,7 @@ import { checkSize } from "./reply.js"
 
 const CLIENT = "holdfast-typescript 0.3.0"
 
-/** Why a program has ended without its job being finished. */
+/** The error for a program that ends before its job has finished. */
 export class HoldfastError extends Error {
   override readonly name = "HoldfastError"
   /**
@@ -33,9 +33,9 @@ export class HoldfastError extends Error {
    * empty.
    */
   readonly reason: string
-  /** 78 if starting again cannot help, else 1. */
+  /** 78 if restarting cannot help, otherwise 1. */
   readonly exitStatus: number
-  /** `CANCELED` or `FAILED`, for example; empty where the job has not ended. */
+  /** The job's final status, such as `CANCELED` or `FAILED`; empty if the job has not ended. */
   readonly jobStatus: string
 
   constructor({ message, reason = "", exitStatus = 1, jobStatus = "" }: Partial<End>, options?: ErrorOptions) {
@@ -48,9 +48,9 @@ export class HoldfastError extends Error {
 
 /** How a program runs. */
 export interface RunOptions {
-  /** Stops this process in an orderly way. The job waits for another one. */
+  /** Stops this process gracefully. The job then waits for another process. */
   signal?: AbortSignal
-  /** Takes the log, which goes to standard error by default. `console` will do, and so will most loggers. */
+  /** Receives the log, which goes to standard error by default. `console` works, as do most loggers. */
   logger?: Logger
   /** The `HOLDFAST_*` variables, such as `HOLDFAST_ADDRESS`, in place of `process.env`. */
   env?: Environment
@@ -70,7 +70,7 @@ function connect(job: Job, env: Environment, configFile: string, replies: Replie
   })
 }
 
-/** Blocks the thread until the connection has the reply to a read, since the methods of states are synchronous. */
+/** Blocks the thread until the connection has received the reply to a read, since state methods are synchronous. */
 function awaitReply({ port, count }: Replies): Found {
   for (;;) {
     const seen = Atomics.load(count, 0)
@@ -82,8 +82,8 @@ function awaitReply({ port, count }: Replies): Found {
 }
 
 /**
- * Runs a job, and outlasts the failures of nodes. It resolves when the job has finished, and rejects with a
- * {@link HoldfastError} at any other end. It leaves the signals and the exit status of the process alone.
+ * Runs a job, surviving node failures. It resolves when the job has finished, and rejects with a {@link HoldfastError} if it ends
+ * in any other way. It does not handle signals or set the exit status of the process.
  */
 export async function run(job: Job, { signal, logger = stderr, env = process.env }: RunOptions = {}): Promise<void> {
   if (signal?.aborted) throw new HoldfastError({ reason: "STOPPED", message: "the program was stopped" })

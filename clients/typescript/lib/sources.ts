@@ -12,11 +12,11 @@ import { UnreadableRow } from "./policies.js"
 import { type RowType, type UntypedRow, untypedRow } from "./rows.js"
 import { Stream, valuesOf } from "./stream.js"
 
-/** Says how a source derives event time; durations are in ms. docs/time.md explains them. */
+/** Configures how a source derives event time; durations are in ms. See docs/time.md. */
 export interface EventTime<T> {
-  /** The time of a value; by default that of its Kafka record. */
+  /** Returns the timestamp of a value; by default, the timestamp of its Kafka record. */
   timestamp?(value: T): number | Date
-  /** By how much records may be out of order; 5000 by default. */
+  /** How far records may be out of order; 5000 by default. */
   outOfOrderness?: number
   /**
    * How long a partition must be without records before it stops holding back time; 5000 by default, and forever in strict
@@ -31,7 +31,7 @@ export interface EventTime<T> {
   alignment?: { group: string; maxDrift: number }
 }
 
-/** The event time of a source with a format of the nodes. */
+/** The event-time options of a source whose format the nodes decode. */
 export interface RowTime<T> extends EventTime<T> {
   /** The column with the time of each row, in place of `timestamp`: an instant, or ms since 1970. */
   column?: keyof T & string
@@ -65,7 +65,7 @@ function readRow<T>(codec: Codec<T>, data: Buffer): T {
   }
 }
 
-/** Gives the rows of a source to the functions after it, without tombstones. */
+/** Passes the rows of a source to the downstream functions, dropping tombstones. */
 function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   const read = (at: Instance, tap: Tap<T>) => {
     const data = at.cells.values.bytes(at.row)
@@ -108,7 +108,10 @@ export function fromKafka<T>(
   return timed(values, eventTime)
 }
 
-/** A source of these values, which ends after them. It needs no Kafka. They travel in the plan, so they take less than 4 MiB. */
+/**
+ * Returns a source that emits these values and then ends. It needs no Kafka. The values are sent in the plan, so they must total
+ * less than 4 MiB.
+ */
 export function fromValues<T>(
   values: T[],
   options: Pick<OperatorOptions, "uid"> & { format?: Codec<T>; eventTime?: EventTime<T> } = {},
@@ -120,14 +123,14 @@ export function fromValues<T>(
 }
 
 /**
- * Returns the rows of files, each of which the nodes read once. Files have no order, so a source without `watch` holds event time
- * back until its end, unless `eventTime` has more than a `column` or a `timestamp`.
+ * Returns the rows of files. The nodes read each file once. Files have no order, so a source without `watch` holds event time
+ * back until it ends, unless `eventTime` sets more than a `column` or a `timestamp`.
  */
 export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> }): Stream<T> {
   return connectorRows({ ...fileSource(options), eventTime: options.eventTime }, options.format.codec)
 }
 
-/** Returns the rows that any connector of the nodes reads. */
+/** Returns the rows read by any of the nodes' connectors. */
 export function fromConnector<T = UntypedRow>(
   options: ConnectorSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> },
 ): Stream<T> {
@@ -148,7 +151,7 @@ function connectorRows<T>(options: ConnectorSourceOptions<T> & { eventTime?: Row
   return timed(rowsOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), codec), { timestamp })
 }
 
-/** Returns the values that your own function reads page by page. They travel in the codec `format`, by default `structured()`. */
+/** Returns the values that your own function reads page by page. They are encoded with `format`, by default `structured()`. */
 export function fromCursor<T>(
   source: CursorSource<T>,
   options: OperatorOptions & { format?: Codec<T>; eventTime?: EventTime<NoInfer<T>> } = {},

@@ -3,7 +3,7 @@ import { Cells, type Codec, decode, pairs, toBuffer, unpack } from "./columns.js
 import { type Column, type Found, StateKind as Kind, Operation, State } from "./generated/simple.js"
 import { type Change, checkSize, STATE_BYTES } from "./reply.js"
 
-/** One value. `get` gives a copy: a change counts once it is `set`. */
+/** A single value. `get` returns a copy, so a change takes effect only when it is passed to `set`. */
 export interface ValueState<T> {
   get(): T | undefined
   set(value: T): void
@@ -26,7 +26,7 @@ export interface ListState<T> {
   clear(): void
 }
 
-/** Entries in the order of the bytes of their keys. */
+/** Entries, ordered by the bytes of their keys. */
 export interface MapState<K, V> {
   get(key: K): V | undefined
   has(key: K): boolean
@@ -48,15 +48,15 @@ export interface Aggregate<In, Accumulator, Out> {
 
 /** The options that every keyed state accepts. */
 export interface StateOptions<T> {
-  /** A value, an element or an entry expires `ms` after it was written; with `refreshOnRead`, written or read. */
+  /** A value, element or entry expires `ms` after it was last written or, with `refreshOnRead`, last written or read. */
   ttl?: { ms: number; refreshOnRead?: boolean; returnExpired?: boolean }
-  /** Counts the changes of the type, from 0. */
+  /** The version of the type, starting at 0. */
   version?: number
-  /** For each older version, the codec that reads its values as today's; see {@link converted}. */
+  /** For each older version, the codec that reads its values as the current type; see {@link converted}. */
   migrate?: Record<number, Pick<Codec<T>, "type" | "decode">>
 }
 
-/** Declares a state, whose name is that of its property. The function gets an `S` under that name. */
+/** Declares a state, which is named after its property. The function receives an `S` under that name. */
 export interface Declaration<S> {
   readonly spec: State
   open(table: Table): S
@@ -71,12 +71,12 @@ export type States<D> = { [Name in keyof D]: D[Name] extends Declaration<infer S
 export const isKeyed = (spec: State) => spec.kind < Kind.OPERATOR_LIST
 export const specs = (states: Declarations) => Object.entries(states).map(([name, { spec }]) => ({ ...spec, name }))
 
-/** One state of one instance: what it has for the keys of a call, and what has changed. Operator state has the key 0 alone. */
+/** One state of one instance: its content for the keys of a call, and the changes to it. Operator state has only the key 0. */
 export class Table {
   changes: Change[][] = []
   /** The content of an operator state, for a checkpoint. */
   snapshot = (): Buffer[] => []
-  /** The keys whose list or map the call does not have, and how to ask the node for it (rule S22). */
+  /** The keys whose list or map was omitted from the call, and the function that fetches it from the node (rule S22). */
   leftOut = new Set<number>()
   ask?: (key: number, mapKey?: Buffer) => Found | undefined
   #given = new Cells()
@@ -110,7 +110,7 @@ export class Table {
     return { value: found.value ? toBuffer(found.value) : null, whole: found.whole }
   }
 
-  /** Replaces the content by a value, or by an empty list or map. Earlier changes need not be sent. */
+  /** Replaces the content with a value, or with an empty list or map. Earlier changes need not be sent. */
   replace(content: unknown, value: Buffer | null): void {
     const key = this.key()
     this.#contents[key] = content
@@ -138,7 +138,7 @@ function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, op
   const migrates = Object.fromEntries(Object.entries(migrate).map(([older, { type }]) => [older, type]))
   const spec = State.fromPartial({ kind, type: codec.type, mapKeyType, typeVersion: version, migrates, ttlMs: duration(ttl?.ms) })
   Object.assign(spec, { ttlRefreshOnRead: !!ttl?.refreshOnRead, ttlReturnExpired: !!ttl?.returnExpired })
-  // With migrations, and only then, each value begins with its version.
+  // Each value begins with its version if, and only if, the state has migrations.
   const prefix = Object.keys(migrates).length ? Buffer.alloc(4) : undefined
   prefix?.writeUInt32LE(version)
   const write = (value: T) => {
@@ -170,7 +170,7 @@ const openValue = <T>(...[table, write, read]: Parameters<Opener<T, unknown>>): 
 })
 
 function openList<T>(...[table, write, read]: Parameters<Opener<T, unknown>>): ListState<T> {
-  // Until a list is whole, it has only the elements that were added.
+  // Until a list has been fetched, it holds only the added elements.
   const known = () => table.content((given) => ({ all: unpack<Buffer>(given), whole: !table.isLeftOut() }))
   const elements = () => {
     const list = known()
@@ -202,7 +202,8 @@ function openList<T>(...[table, write, read]: Parameters<Opener<T, unknown>>): L
 const parseMap = (given: Buffer | null) => new Map(pairs(unpack(given)).map(([key, data]) => [key.toString("latin1"), data]))
 
 function openMap<K, V>(keys: Codec<K>, ...[table, write, read]: Parameters<Opener<V, unknown>>): MapState<K, V> {
-  // Until a map is whole, it has only the entries that were read or written, and `missing` has those that it is known to lack.
+  // Until a map has been fetched whole, it holds only the entries that were read or written. `missing` holds the keys known to be
+  // absent.
   const fresh = (all: Map<string, Buffer>, whole: boolean) => ({ all, whole, missing: new Set<string>() })
   const known = () => table.content((given) => fresh(parseMap(given), !table.isLeftOut()))
   const complete = (stored: Buffer | null) => {
@@ -278,11 +279,11 @@ export const value = <T>(codec: Codec<T>, options: StateOptions<T> = {}): Declar
 export const list = <T>(codec: Codec<T>, options: StateOptions<T> = {}): Declaration<ListState<T>> =>
   declare(Kind.LIST, codec, options, openList<T>)
 
-/** A map for each key. Of a large map, `get` and `has` fetch single entries. */
+/** A map for each key. For a large map, `get` and `has` fetch single entries. */
 export const map = <K, V>(keys: Codec<K>, values: Codec<V>, options: StateOptions<V> = {}): Declaration<MapState<K, V>> =>
   declare(Kind.MAP, values, options, (...access) => openMap(keys, ...access), keys)
 
-/** One value for each key, to which `reduce` has combined all values that were added. */
+/** One value for each key, which combines all added values using `reduce`. */
 export const reducing = <T>(codec: Codec<T>, reduce: (a: T, b: T) => T, options: StateOptions<T> = {}) =>
   folding(
     Kind.REDUCING,

@@ -29,10 +29,10 @@ const listOf = <T>(codec: Codec<T>, list: Buffer | null) => unpack(list).map((on
 /** Names a side output, for `context.emit` or the option `late` of a window, and for {@link Stream.side}. */
 export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ codec })
 
-/** How values find a subtask of the next operator. `mark` gives a row its key. */
+/** How values are routed to a subtask of the next operator. `mark` sets a row's key. */
 type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row, value: T): void }
 
-/** The options of a function without state. With a policy it runs in a step of its own, to which values go through the stream's codec. */
+/** The options of a stateless function. With a policy, it runs in its own step, and its input goes through the stream's codec. */
 type FunctionOptions = Pick<OperatorOptions, "onRecordError"> & {
   /** Names the function in `holdfast describe`, `holdfast peek` and the console. The default is its name in the code. */
   name?: string
@@ -44,11 +44,11 @@ export interface Table<K, R> {
   key(row: R): K
 }
 
-/** Gives the values of a step of the node to the functions behind it. */
+/** Passes the values of one of the node's steps to the downstream functions. */
 export function valuesOf<T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> {
   const read = (at: Instance, tap: Tap<T>) => {
     const value = at.cells.values.read(codec, at.row)
-    // A later step gets the value as it was read, whatever the functions of this step do to it.
+    // A later step gets the value as it was read, even if this step's functions modify it.
     at.given = tap.vertex.passing.some((one) => at.subtask.localOutputs.includes(one)) ? at.references.keep(value) : undefined
     return tap.put(value, at)
   }
@@ -73,16 +73,19 @@ export class Flow<K, T> {
   }
 
   /**
-   * Has many calls of `f` under way at once, and emits their results in the order of the values. An error or a timeout fails the
-   * record. Calls may repeat after a failure or a restart.
+   * Runs many calls of `f` concurrently, and emits their results in input order. An error or a timeout fails the record. Calls
+   * may be repeated after a failure or a restart.
    */
   mapAsync<R>(f: AsyncFunction<T, R>, options: AsyncOptions = {}): Stream<R> {
-    // With another parallelism than the step before, values would be rebalanced and lose their order.
+    // If the parallelism differed from the previous step's, values would be rebalanced and lose their order.
     const parallelism = this.route.partitioning || this.taps.length > 1 ? undefined : this.taps[0]?.vertex.step.parallelism
     return new Stream([asyncStep(this.edges(), this.codec, f, { parallelism, ...options })])
   }
 
-  /** Gives two streams to two functions that share their states. Both have the same keys, or the second one is broadcast. */
+  /**
+   * Passes two streams to two functions that share their states. Either both streams have the same keys, or the second is
+   * broadcast.
+   */
   connect<K2 extends K | undefined, U>(other: Flow<K2, U>) {
     const process = <D extends Declarations, R1, R2, Fired = never>(
       states: D,
@@ -99,7 +102,7 @@ export class Flow<K, T> {
     return { process }
   }
 
-  /** Leaves an operator to another program, in any language, which attaches a function of these types and states. */
+  /** Leaves an operator to another program, in any language, which attaches a function with these types and states. */
   elsewhere<R>(
     options: OperatorOptions & { uid: string; takes: Codec<T>; gives: Codec<R>; states?: Declarations; timers?: boolean },
   ): Stream<R> {
@@ -109,7 +112,7 @@ export class Flow<K, T> {
     return new Stream([valuesOf(vertex, gives)], gives)
   }
 
-  /** Makes edges to a step that can read references. With `encodes` no value is passed on as the bytes that it was read from. */
+  /** Creates edges to a step that can read references. With `encodes`, values are never forwarded as their original bytes. */
   protected ownEdges(argument = 0, encodes = false): Edge[] {
     const encode = encodeWith(this.codec)
     if (!hasReferences(this.codec)) return this.edges(argument, encodes ? encode : undefined)
@@ -127,7 +130,7 @@ export class Flow<K, T> {
     })
   }
 
-  /** Makes an output of each step that has these values. `write` is for steps that need a certain form. */
+  /** Adds an output to each step that produces these values. `write` is for steps that need a specific form. */
   protected edges(argument = 0, write?: (row: Row, value: T, at: Instance) => unknown, mayChange = false): Edge[] {
     const { partitioning, key, mark } = this.route
     return this.taps.map((tap) => {
@@ -149,7 +152,9 @@ function encodeWith<T>(codec: Pick<Codec<T>, "encode">) {
   }
 }
 
-/** Values without keys. The functions of `map`, `filter` and `flatMap` may be async; they get one value after the other. */
+/**
+ * A stream without keys. The functions of `map`, `filter` and `flatMap` may be async; they are called for one value at a time.
+ */
 export class Stream<T> extends Flow<undefined, T> {
   /** Emits the result of `f` for each value. */
   map<R>(f: (value: T) => R, options: FunctionOptions = {}): Stream<Awaited<R>> {
@@ -158,7 +163,7 @@ export class Stream<T> extends Flow<undefined, T> {
     )
   }
 
-  /** Keeps the values for which `f` holds. */
+  /** Keeps the values for which `f` returns true. */
   filter<S extends T>(f: (value: T) => value is S, options?: FunctionOptions): Stream<S>
   filter(f: (value: T) => unknown, options?: FunctionOptions): Stream<T>
   filter(f: (value: T) => unknown, options: FunctionOptions = {}): Stream<T> {
@@ -191,14 +196,14 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream([valuesOf(vertex, this.codec)], this.codec)
   }
 
-  /** Sets the codec with which these values travel between operators, and are stored by windows and joins. */
+  /** Sets the codec used to send these values between operators and to store them in windows and joins. */
   as(codec: Codec<T>): Stream<T> {
     return new Stream(this.taps, codec, this.route)
   }
 
   /**
-   * Sends each value to the subtask that has its key, which is a string or has `type`. With `coPartitioned` the source is
-   * already partitioned by that key.
+   * Sends each value to the subtask that owns its key. The key is a string unless `type` is given. `coPartitioned` declares that
+   * the source is already partitioned by that key.
    */
   keyBy<K = string>(
     f: (value: T) => NoInfer<K>,
@@ -214,8 +219,8 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Makes changes the table of a join. `key` may read only the columns of the primary key, since a delete has no others. A field that
-   * an update lacks keeps its former value.
+   * Turns a stream of changes into the table of a join. `key` may read only primary key columns, since a delete has no others. A
+   * field that an update lacks keeps its previous value.
    */
   asTable<K, C extends Change<unknown>>(this: Stream<C>, key: (row: Changed<C>) => K): Table<K, Changed<C>> {
     return { changes: this as Stream<unknown> as Stream<Change<Changed<C>>>, key }
@@ -238,7 +243,7 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream(taps, codec)
   }
 
-  /** Returns a side output of the function or window that made this stream. */
+  /** Returns a side output of the function or window that produced this stream. */
   side<S>(output: SideOutput<S>): Stream<S> {
     const taps = [...new Set(this.taps.map((tap) => tap.vertex))].map((vertex) => {
       if (!vertex.sides.has(output)) vertex.sides.set(output, new Tap(vertex))
@@ -247,7 +252,7 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream(taps, output.codec)
   }
 
-  /** Gives batches of values to a function with effects outside. After a restart it may get some of them again. */
+  /** Passes batches of values to a function with external side effects. After a restart, it may receive some values again. */
   forEach(f: (values: T[]) => unknown, options: OperatorOptions = {}): Sink {
     const vertex = new Vertex({ ...placed(options, "for-each"), function: { sink: true } }, this.edges(), false)
     vertex.work = {
@@ -275,8 +280,8 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Writes the values to Kafka. Without `format` or `serialize`, strings and bytes are written as they are, and others as JSON. With
-   * both, `serialize` makes the record's value with `format.toRow`.
+   * Writes the values to Kafka. Without `format` or `serialize`, strings and bytes are written as they are, and other values as
+   * JSON. If both are given, `serialize` builds the record's value with `format.toRow`.
    */
   toKafka(
     options: KafkaSinkOptions & { format?: SinkFormat<T> },
@@ -299,14 +304,14 @@ export class Stream<T> extends Flow<undefined, T> {
     return this.toConnector(postgresSink(options))
   }
 
-  /** Writes a row for each value with any connector of the nodes, exactly once. A field that is undefined is absent. */
+  /** Writes a row for each value using any of the nodes' connectors, exactly once. A field that is undefined is absent. */
   toConnector<R>(this: Stream<R>, options: ConnectorSinkOptions<NoInfer<R>>): Sink {
     return this.#sink(options, { connectorSink: connectorSink(options, !!changedRows(this.codec)) }, connectorRecord(options))
   }
 
   /**
-   * Gives batches to `f` after their checkpoint has completed, one at a time and in order. A batch comes again, with the same id and
-   * values, until `f` succeeds within `timeout` ms (10 minutes by default). It may also come again after a crash.
+   * Passes batches to `f` after their checkpoint has completed, one at a time and in order. A batch is redelivered, with the same
+   * id and values, until `f` succeeds within `timeout` ms (10 minutes by default). It may also be redelivered after a crash.
    */
   forEachCommitted(f: (batch: Committed<T>) => unknown, options: OperatorOptions & { timeout?: number } = {}): Sink {
     const connectorSink = { connector: "program", properties: propertiesOf({ timeout: interval(options.timeout) }) }
@@ -335,7 +340,7 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream(taps, same)
   }
 
-  /** The values in steps that have this policy, once they have moved as `rebalance` or `broadcast` says. */
+  /** Returns these values in steps that have the given policy, after applying any `rebalance` or `broadcast`. */
   #under(onRecordError?: RecordErrorAction): Tap<T>[] {
     if (this.route.partitioning) return [this.#inNewStep({ onRecordError })]
     return this.taps.map((tap) => {
@@ -355,7 +360,7 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 }
 
-/** Aggregates the numbers that `of` takes from the values of each window. */
+/** Aggregates the numbers that `of` extracts from the values of each window. */
 interface OfNumbers<K, T> {
   (of: (value: T) => number): Stream<WindowResult<K, number>>
   (of: (value: T) => number | null | undefined): Stream<WindowResult<K, number | null>>
@@ -367,24 +372,26 @@ interface OfNumbers<K, T> {
  */
 export interface WindowedStream<K, T> {
   count(): Stream<WindowResult<K, number>>
-  /** As in SQL, `sum`, `min`, `max` and `average` skip `null` and `undefined`, and give `null` if a window has nothing else. */
+  /**
+   * As in SQL, `sum`, `min`, `max` and `average` skip `null` and `undefined`, and return `null` if a window has no other values.
+   */
   sum: OfNumbers<K, T>
   min: OfNumbers<K, T>
   max: OfNumbers<K, T>
   average: OfNumbers<K, T>
-  /** Gives all values of a window, ordered by time, or in strict time in order of arrival. */
+  /** Emits all values of a window, ordered by time or, in strict time, by arrival. */
   values(): Stream<WindowResult<K, T[]>>
   reduce(f: (a: T, b: T) => T): Stream<WindowResult<K, T>>
   /** `codec` is for the accumulators; `structured()` by default. */
   aggregate<A, V>(f: Aggregate<T, A, V>, codec?: Codec<A>): Stream<WindowResult<K, V>>
 }
 
-/** Values with keys. All values of a key reach the same subtask, and those of one sender keep their order. */
+/** A stream with keys. All values of a key reach the same subtask, and values from one sender keep their order. */
 export class KeyedStream<K, T> extends Flow<K, T> {
-  /** Puts the values of each key into windows. Each gives its result when the watermark has reached its end. */
+  /** Groups the values of each key into windows. A window emits its result when the watermark reaches its end. */
   window(windows: Windows & WindowOptions<T>): WindowedStream<K, T> {
     const values = () => this.#window(windows, "values", (data) => listOf(this.codec, data))
-    // The node gets only what it folds, unless late records are wanted whole.
+    // The node receives only the data that it folds, unless the side output needs whole late records.
     const counted = windows.late ? this.codec : { ...this.codec, encode: () => "" }
     const aggregate = <A, V>(
       f: Aggregate<T, A, V>,
@@ -492,7 +499,7 @@ export class KeyedStream<K, T> extends Flow<K, T> {
       const value = read(at.cells.values.bytes(at.row) as Buffer, at)
       return tap.put({ key: this.#key(at), start, end, value, ...revision(at.cells.revisions.bytes(at.row)) }, at)
     })
-    results.handsOver = typeof computes !== "string" // else the program has made the value, and may keep it
+    results.handsOver = typeof computes !== "string" // otherwise the program created the value and may keep it
     if (options.late) results.vertex.sides.set(options.late, valuesOf(vertex, this.codec, 1) as Tap<unknown>)
     return new Stream([results])
   }

@@ -8,7 +8,7 @@ const gcd = (a: number, b: number): number => (b ? gcd(b, a % b) : a)
 const floor = (time: number, step: number) => Math.floor(time / step) * step
 const formats = new Map<string, Intl.DateTimeFormat>()
 
-/** Returns by how much the clock of a zone is ahead of UTC at a time. */
+/** Returns how far a time zone is ahead of UTC at the given time. */
 function ahead(timeZone: string, time: number): number {
   if (!timeZone) return 0
   const format = formats.get(timeZone) ?? new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" })
@@ -17,7 +17,7 @@ function ahead(timeZone: string, time: number): number {
   return (sign === "+" ? 1000 : -1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds))
 }
 
-/** Returns when the clock of a zone first shows a time, or leaves it out. */
+/** Returns the instant at which a zone's clock first shows the given time, or skips it. */
 function shows(timeZone: string, clock: number): number {
   const [old, current] = [clock - ahead(timeZone, clock - DAY), clock - ahead(timeZone, clock + DAY)]
   if (old + ahead(timeZone, old) === clock) return old
@@ -31,11 +31,11 @@ function shows(timeZone: string, clock: number): number {
   return after
 }
 
-/** Returns the slice that has a time. Each window consists of whole slices. */
+/** Returns the slice that contains a time. Each window consists of whole slices. */
 export function sliceAt({ sizeMs, slideMs, offsetMs, months, timeZone }: WindowAssigner, time: number): Bounds {
   const [step, offset] = [gcd(Number(sizeMs), Number(slideMs)), Number(offsetMs)]
   const shown = time + ahead(timeZone, time) - offset
-  // Where the clock is set by whole slices, the hour that comes twice has its slices twice.
+  // If the clock shifts by whole slices, the repeated hour has its slices twice.
   const even = (other: number) => (ahead(timeZone, other) - ahead(timeZone, time)) % step === 0
   if (!months && step < DAY && even(time - step - DAY) && even(time + step + DAY)) {
     const start = time - shown + floor(shown, step)
@@ -48,7 +48,7 @@ export function sliceAt({ sizeMs, slideMs, offsetMs, months, timeZone }: WindowA
   return { start: begin(index), end: begin(index + 1) }
 }
 
-/** Returns the windows that have a time, the first one first. */
+/** Returns the windows that contain a time, earliest first. */
 export function windowsAt(by: WindowAssigner, time: number): Bounds[] {
   if (by.months) return [sliceAt(by, time)]
   const [size, slide, offset] = [Number(by.sizeMs), Number(by.slideMs || by.sizeMs), Number(by.offsetMs)]

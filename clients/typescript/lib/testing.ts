@@ -28,23 +28,23 @@ type Due = { step: number; time: number; clock: Clock; waits: boolean; owner?: s
 /** A record that waits for an earlier timer of its key. */
 type Waiting = { item: Item; argument: number }
 
-/** Names a key of a step. */
+/** Returns the id of a key within a step. */
 const idOf = (step: number, { key }: Item) => `${step} ${key?.toString("hex")}`
 
-/** How many timers of event time the timers of a key may set after the end of the input. */
+/** The maximum number of event-time timers that a key's timers may set after the end of the input. */
 const TIMERS_AT_END = 1000
 
 const wire = (time: number) => (Number.isFinite(time) ? BigInt(time) : time > 0 ? 2n ** 63n - 1n : -(2n ** 63n))
 
-/** A record that a sink has got. */
+/** A record that a sink has received. */
 export type Written = { key?: string; value?: string; timestamp: number }
 
 const shown = ({ key, value, time }: Item): Written => ({ key: key?.toString(), value: value?.toString(), timestamp: time })
 
 /**
- * A job in one subtask, whose time passes when the test says so. Values and states go through their codecs, as on a cluster,
- * and what a function throws comes out of the call that caused it, unless a policy says otherwise. Where it cannot give the
- * result that a cluster gives, it throws an error that says so.
+ * Runs a job in one subtask, with time controlled by the test. Values and states go through their codecs, as on a cluster. An
+ * error thrown by a function propagates from the call that caused it, unless a policy handles it. If the test run cannot
+ * reproduce a cluster's result, it throws an error that says so.
  */
 export class TestRun {
   readonly #instances = new Map<number, Instance>()
@@ -52,17 +52,17 @@ export class TestRun {
   /** By step and key. */
   readonly #keyed: Map<string, Keyed>[]
   readonly #timers = new Map<unknown, Due>()
-  /** By sink: all that it has got, and how much of that the test has seen. */
+  /** By sink: everything it has received, and how much of that the test has seen. */
   readonly #written = new Map<string, { items: Item[]; seen: number }>()
   /** By step and key, in the order of their times. */
   readonly #waiting = new Map<string, Waiting[]>()
   readonly #setAtEnd = new Map<string, number>()
-  /** By step: time passes in one after the other. */
+  /** By step. Time advances in one step after another. */
   readonly #times: { watermark: number; dataTime: number }[]
   readonly #lags: Lags[]
   readonly #strict: boolean
   #clock = 0
-  /** The current record has changed state or taken several paths, which only a node can undo. */
+  /** Whether the current record has changed state or taken several paths, which only a node can undo. */
   #hasEffects = false
   /** The errors of the records that were skipped or became dead letters so far. */
   readonly failures: unknown[] = []
@@ -74,7 +74,7 @@ export class TestRun {
     this.#lags = lagsOf(job.plan.steps, this.#strict)
   }
 
-  /** Opens the functions of a job, and sends what it has from `fromValues`. */
+  /** Opens the functions of a job, and sends the values of its `fromValues` sources. */
   static async start(job: Job): Promise<TestRun> {
     const test = new TestRun(job)
     await test.#open()
@@ -94,7 +94,9 @@ export class TestRun {
     return test
   }
 
-  /** Gives records to the source of that uid, as if Kafka had them. Without a timestamp they have the test's clock. */
+  /**
+   * Sends records to the source with this uid, as if they came from Kafka. Records without a timestamp get the test clock's time.
+   */
   async send(records: (KafkaRecord | Encoded)[], uid = "source"): Promise<void> {
     const step = this.#step(uid)
     const { kafkaSource, connectorSource } = this.job.plan.steps[step] ?? {}
@@ -113,8 +115,9 @@ export class TestRun {
   }
 
   /**
-   * Moves event time, or the clock of timers and TTLs, which begins at 0, and fires what is due. All are ms since 1970. `idleUntil`
-   * moves the watermark as the clock does while the input is silent: records for the windows that it closes then give revisions.
+   * Advances event time, or the clock for timers and TTLs (which starts at 0), and fires the due timers. All times are ms since
+   * 1970. `idleUntil` advances the watermark as the clock does while the input is idle: later records for the windows that it
+   * closes then produce revisions.
    */
   async advance({
     watermark = -Infinity,
@@ -156,13 +159,13 @@ export class TestRun {
     await this.#open(saved)
   }
 
-  /** Ends the input: all windows and timers of event time fire, and the functions are closed. */
+  /** Ends the input: all windows and event-time timers fire, and the functions are closed. */
   async end(): Promise<void> {
     await this.advance({ watermark: Infinity })
     for (const instance of this.#instances.values()) await instance.close()
   }
 
-  /** What the sink of that uid has written since the last call, with keys and values as text. */
+  /** Returns the records that the sink with this uid has written since the last call, with keys and values as text. */
   written(uid = "sink"): Written[] {
     const sink = this.#sink(uid)
     const items = sink.items.slice(sink.seen)
@@ -170,7 +173,10 @@ export class TestRun {
     return items.map(shown)
   }
 
-  /** All that the sink of that uid has got since the test began, without what has been withdrawn. An upsert table has these. */
+  /**
+   * Returns all records that the sink with this uid has received since the test began, except withdrawn ones. An upsert table
+   * would hold these records.
+   */
   standing(uid = "sink"): Written[] {
     const { items } = this.#sink(uid)
     return items.filter((item) => !isWithdrawn(item)).map(shown)
@@ -243,7 +249,7 @@ export class TestRun {
     }
   }
 
-  /** Calls a function as its policy says. A record that is left out has no answers. A retry counts its waits, and does not wait. */
+  /** Calls a function under its policy. A skipped record has no answers. A retry adds up its delays without actually waiting. */
   async #attempt(step: number, call: Call): Promise<Answer[]> {
     const { policy, jobPolicy = this.job.plan.settings["execution.record-errors.action"] === "skip" ? "skip" : "fail" } =
       this.job.works[step] ?? {}
@@ -268,7 +274,7 @@ export class TestRun {
     }
   }
 
-  /** Returns what takes the records of a key in a step that is no function. */
+  /** Returns the handler for a key's records in a built-in step. */
   #builtin(index: number, step: Step, { key }: Item): Keyed {
     const [all, id] = [this.#keyed[index] as Map<string, Keyed>, step.window || step.join ? `${key?.toString("hex")}` : ""]
     const keyed = all.get(id) ?? this.#make(step, key, this.#host(index))
@@ -293,14 +299,14 @@ export class TestRun {
       put: (item, output = 0) => this.#begin(index, output, item),
       fold: async (step, list) => {
         const call = Call.fromPartial({ kind: CallKind.RECORDS, records: { count: 1, values: column([list]) } })
-        this.#hasEffects = true // a node would have left out only the value that fails, when it came
+        this.#hasEffects = true // a node would have skipped only the failing value, on arrival
         const outputs = (await this.#attempt(step, call)).flatMap((answer) => answer.outputs)
         return new Cells(outputs[0]?.records?.values).bytes(0) as Buffer
       },
     }
   }
 
-  /** Gives a record to a function, unless it must wait for a timer. */
+  /** Passes a record to a function, unless it must wait for a timer. */
   async #take(step: number, item: Item, keyed: boolean, argument: number): Promise<void> {
     const id = idOf(step, item)
     const watermark = this.#now(step, "event")
@@ -315,13 +321,13 @@ export class TestRun {
     await this.#release(step, id)
   }
 
-  /** The time of a key's first timer of event time that is after a given time. */
+  /** Returns the time of a key's first event-time timer after the given time. */
   #firstTimer(id: string, after = -Infinity): number {
     const own = [...this.#timers.values()].filter(({ owner, clock, time }) => owner === id && clock === "event" && time > after)
     return own.reduce((first, { time }) => Math.min(first, time), Infinity)
   }
 
-  /** Gives a function the records of a key that no timer blocks any more. */
+  /** Passes a function the records of a key that are no longer blocked by a timer. */
   async #release(step: number, id: string): Promise<void> {
     const waiting = this.#waiting.get(id) ?? []
     while (waiting[0] && waiting[0].item.time <= this.#firstTimer(id)) {
@@ -331,7 +337,7 @@ export class TestRun {
     }
   }
 
-  /** The watermark that the function sees stays below `ceiling`, and below the records that wait. */
+  /** The watermark that the function sees stays below `ceiling` and below the timestamps of waiting records. */
   async #call(step: number, item: Item, keyed: boolean, call: DeepPartial<Call>, ceiling = Infinity): Promise<void> {
     const id = idOf(step, item)
     const watermark = Math.min(this.#now(step, "event"), ceiling, (this.#waiting.get(id)?.[0]?.item.time ?? Infinity) - 1)

@@ -1,4 +1,4 @@
-// Joins for the test helper. They keep every record, and give the results that a node gives.
+// Joins for the test helper. They keep every record, and produce the same results as a node.
 import { type Join, JoinKind, type WindowAssigner } from "./generated/simple.js"
 import { isWithdrawn, type Label, type Stamp, withdraw } from "./testlabels.js"
 import { type Host, type Item, inOrder, type Keyed, panes } from "./testwindows.js"
@@ -26,7 +26,7 @@ function windowJoin({ assigner, leftOuter }: Join, host: Host): Keyed {
   })
 }
 
-/** A value of an interval join. A left one has the stamps of its pairs, and of its result without a partner. */
+/** A value of an interval join. A left value has the stamps of its pairs and of its unmatched result. */
 type Kept = Item & { pairs: Map<Kept, Stamp | undefined>; alone?: Stamp }
 
 function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed {
@@ -38,7 +38,10 @@ function intervalJoin({ leftOuter, lowerMs, upperMs }: Join, host: Host): Keyed 
     await host.put(pairOf(left, undefined, left.time + Math.max(upper, 0), { stamp: left.alone, revision: false }))
   }
 
-  /** Behind the watermark a partner is probably in the same backlog, so a value waits as long as one of now would. */
+  /**
+   * If a value is behind the watermark, its partner is probably in the same backlog, so it waits as long as a current value
+   * would.
+   */
   function awaitPartner(left: Kept, promptly: boolean): void {
     const due = left.time + (host.strict ? Math.max(upper, 0) : upper)
     const time = due > host.now() || promptly || host.strict ? due : host.now() + Math.max(upper, 1)
@@ -124,7 +127,7 @@ function asOfJoin({ leftOuter }: Join, host: Host): Keyed {
       if (waits && !isWithdrawn(item)) await emit(item)
       waits = false
     }
-    // Behind the watermark its row may be in the same backlog, so it waits for whichever time moves first.
+    // If a value is behind the watermark, its row may be in the same backlog, so it waits for whichever time advances first.
     host.at(item.time > host.now() || item.label?.stamp ? item.time : host.now() + 1, "event", first)
     host.at(item.time, "data", () => first())
   }

@@ -1,16 +1,16 @@
-// Provisional results in the test helper. It has no withdrawals on their way: those who keep a value look at its stamp.
+// Provisional results in the test helper. No withdrawals are sent: a step that keeps a value checks the value's stamp instead.
 import { JoinKind, type Step } from "./generated/simple.js"
 
-/** A result that may be withdrawn. Whatever stateless functions make of it has the same stamp. */
+/** Identifies a result that may be withdrawn. Everything that stateless functions derive from the result has the same stamp. */
 export interface Stamp {
   withdrawn?: boolean
-  /** It is within the allowed lateness, so sinks that append take it at once. */
+  /** Whether the result is within the allowed lateness, so that append-only sinks accept it immediately. */
   requested?: boolean
-  /** The results in whose place it comes. */
+  /** The results that this one replaces. */
   replaces: Stamp[]
 }
 
-/** Says that a value follows from a provisional or revised result. */
+/** Marks a value as derived from a provisional or revised result. */
 export interface Label {
   stamp?: Stamp
   revision: boolean
@@ -18,7 +18,7 @@ export interface Label {
 
 export const isWithdrawn = ({ label }: { label?: Label }) => !!label?.stamp?.withdrawn
 
-/** The label for what cannot be withdrawn any more. */
+/** Returns the label for a value that can no longer be withdrawn. */
 export const unstamped = (label?: Label): Label | undefined => label && { revision: label.revision }
 
 export function withdraw(stamp?: Stamp): void {
@@ -30,13 +30,13 @@ export function isStateless({ function: f, inputs }: Step): boolean {
   return !!f && !f.operatorStates.length && !f.snapshots && !f.capacity && !inputs.some((input) => input.keyType)
 }
 
-/** For how many ms after data time has passed them the inputs of a step may still change, and its results. */
+/** How long, in ms, a step's inputs and results may still change after data time has passed them. */
 export interface Lags {
   lag: number
   ownLag: number
 }
 
-/** Works out the lags of all steps, as a node does. */
+/** Computes the lags of all steps, as a node does. */
 export function lagsOf(steps: Step[], strict: boolean): Lags[] {
   const found: (Lags & { provisional: boolean })[] = []
   for (const step of steps) {
@@ -60,7 +60,7 @@ export function lagsOf(steps: Step[], strict: boolean): Lags[] {
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
-/** Returns for how many ms a step holds provisional values at most, or undefined if it holds none. */
+/** Returns the longest time in ms that a step holds provisional values, or undefined if it holds none. */
 export function longestWaitOf({ final, connectorSink }: Step, settings: Record<string, string>): number | undefined {
   if (final) return Number(final.longestWaitMs) || Infinity
   if (!connectorSink || connectorSink.connector === "program" || connectorSink.properties.key) return undefined

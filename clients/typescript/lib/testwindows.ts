@@ -1,4 +1,4 @@
-// Windows and `final` for the test helper. They keep every record, and give the results that a node gives.
+// Windows and `final` for the test helper. They keep every record, and produce the same results as a node.
 import { float64, integer } from "./codecs.js"
 import { decode, pack, toBuffer } from "./columns.js"
 import { Aggregate, type Window, type WindowAssigner } from "./generated/simple.js"
@@ -15,7 +15,7 @@ export type Item = {
   end?: number
   /** A row of `Records.revisions`. */
   revision?: Buffer
-  /** In a window: how many records of its key came before it. */
+  /** In a window, the number of records of the same key that arrived earlier. */
   arrival?: number
   label?: Label
 } & {
@@ -24,31 +24,31 @@ export type Item = {
   partition?: number
 }
 
-/** The times by which timers fire. */
+/** The clocks that can fire timers. */
 export type Clock = "event" | "data" | "processing"
 
-/** What a window or a join needs of the test. */
+/** What a window or a join needs from the test run. */
 export interface Host {
   readonly strict: boolean
   /** For how long after data time has passed a result the step may still change it. */
   readonly ownLag: number
   now(clock?: Clock): number
-  /** With `waits`, a time that has passed waits for the next watermark. */
+  /** With `waits`, a timer whose time has already passed waits for the next watermark. */
   at(time: number, clock: Clock, fire: () => Promise<void>, waits?: boolean): void
   put(item: Item, output?: number): Promise<void>
-  /** The accumulator that the function of a step makes of a list of values. */
+  /** Returns the accumulator that a step's function computes from a list of values. */
   fold(step: number, values: Buffer): Promise<Buffer>
 }
 
-/** Takes the records of one key. */
+/** Handles the records of one key. */
 export interface Keyed {
   take(item: Item, argument: number): Promise<void>
-  /** Takes back what has been withdrawn. */
+  /** Removes the effects of withdrawn values. */
   settle?(): Promise<void>
 }
 
 type Emitted = Bounds & { stamp: Stamp }
-/** `stamp` is that of its result, once it has given one. `earlier` are the results that it replaces. */
+/** `stamp` is the stamp of the pane's result, once it has emitted one. `earlier` holds the results that it replaces. */
 type Pane = Bounds & { sides: [Item[], Item[]]; stamp?: Stamp; earlier: Emitted[] }
 
 const emittedBy = ({ start, end, stamp, earlier }: Pane): Emitted[] => (stamp ? [{ start, end, stamp }] : earlier)
@@ -88,7 +88,7 @@ export function panes(
     replaces.forEach(withdraw)
   }
 
-  /** Builds a pane anew from the values that are left. A session may fall apart, and a pane may be gone. */
+  /** Rebuilds a pane from the remaining values. A session may split, and a pane may disappear. */
   function rebuild(pane: Pane): void {
     open.delete(pane)
     const others = new Set(open)
@@ -118,7 +118,7 @@ export function panes(
     const time = by.processingTime ? host.now(clock) : item.time
     const windows = gap ? [{ start: time, end: time + gap }] : windowsAt(by, time)
     const taken = windows.filter((bounds) => add(item, argument, bounds))
-    // A record in the gap between two windows has none, and only strict time calls it late.
+    // A record in the gap between two windows belongs to no window. Only strict time treats it as late.
     if (windows.length ? !taken.length : host.strict && time + lateness <= host.now("data")) await late()
   }
 
@@ -167,7 +167,7 @@ export function window(how: Window, key: Item["key"], host: Host): Keyed {
     return float64.encode(aggregate === Aggregate.AVERAGE ? folded / numbers.length : folded)
   }
   const by = assigner as WindowAssigner
-  // Accumulators get values as they come, one slice of time after the other.
+  // Accumulators receive values in order of arrival, one time slice after another.
   const sliceOf = (item: Item) => (by.sizeMs && !by.processingTime ? sliceAt(by, item.time).start : 0)
   return panes(by, Number(allowedLatenessMs), host, async ({ start, end, sides: [items], earlier }, label) => {
     const ordered = by.count

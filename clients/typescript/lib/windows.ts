@@ -4,8 +4,9 @@ import type { SideOutput } from "./instance.js"
 import type { OperatorOptions } from "./options.js"
 
 /**
- * Which windows there are, in ms: of a `size`, sessions that end after a `gap`, or of a `count` of values. With `slide` they overlap.
- * Weeks of the `calendar` begin on Monday. Its months, quarters and years take an `offset` from 0 on, of less than 28 days.
+ * Defines the windows, with times in ms: windows of a fixed `size`, sessions that end after a `gap`, or windows of a `count` of
+ * values. With `slide` they overlap. `calendar` weeks begin on Monday. For calendar months, quarters and years, `offset` must be
+ * at least 0 and less than 28 days.
  */
 export type Windows =
   | { size: number; slide?: number; offset?: number; timeZone?: string; processingTime?: boolean }
@@ -13,13 +14,13 @@ export type Windows =
   | { gap: number; processingTime?: boolean }
   | { count: number; slide?: number }
 
-/** What a window does with late records, and before it closes. */
+/** How a window handles late records and early results. */
 export interface WindowOptions<T> extends OperatorOptions {
-  /** Keeps windows for so many ms longer. Each late record gives the result of its window again. */
+  /** Keeps windows for this many extra ms. Each late record emits its window's result again. */
   allowedLateness?: number
-  /** Gives results so far, every so many ms. */
+  /** Emits the results so far at this interval, in ms. */
   earlyResults?: number
-  /** Takes the records whose windows are closed. */
+  /** Receives the records whose windows are closed. */
   late?: SideOutput<T>
 }
 
@@ -29,7 +30,9 @@ export type WindowResult<K, V> = {
   start: number
   end: number
   value: V
-  /** Set where the result replaces an earlier one: the clock had closed the window, and then more of its records came in order. */
+  /**
+   * Set if the result replaces an earlier one: the clock had closed the window, and then more of its records arrived in order.
+   */
   revision?: true
   /**
    * Set in a revision: the sessions whose results it replaces. For other windows it is empty, since a revision replaces its
@@ -49,9 +52,9 @@ export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "
 }
 
 /**
- * Says which values of a key match: those in the same `window`; those whose times differ by an amount `between` two bounds;
- * or each left value and a row of a `table`, either the newest or the one of its time. A row for which `deletes` returns
- * true is removed.
+ * Defines which values of a key match: those in the same `window`; those whose times differ by an amount `between` two bounds; or
+ * each left value and a row of a `table`, either the latest row or the row as of the value's time. A row for which `deletes`
+ * returns true is removed.
  */
 export type JoinOptions<R> = OperatorOptions &
   ({ window: Windows } | { between: [lower: number, upper: number] } | { table: "newest" | "as-of"; deletes?(row: R): boolean })
