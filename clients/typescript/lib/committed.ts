@@ -70,7 +70,7 @@ export class Receiver {
     } catch (error) {
       // The fields of an HTTP client's error may hold the request's credentials.
       const [text, stack] = error instanceof Error ? [`${error.name}: ${error.message}`, error.stack] : [inspect(error)]
-      if (!signal.aborted) this.warn(`a sink has failed, and gets the batch ${batch.id} again: ${stack ?? text}`)
+      if (!signal.aborted) this.warn(`a sink has failed, and will get the batch ${batch.id} again: ${stack ?? text}`)
       return { failure: text.slice(0, REASON_CHARACTERS) }
     }
   }

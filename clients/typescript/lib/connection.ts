@@ -82,7 +82,7 @@ function finish(end: End): never {
 /** Runs one stream. It either ends the thread or throws the error that broke the stream. */
 async function converse(address: string, stream: number): Promise<never> {
   const { session, token, destroy } = dial(address, access)
-  const giveUpAfter = (ms: number) => setTimeout(() => session.destroy(new Error(`nothing has come for ${ms} ms`)), ms)
+  const giveUpAfter = (ms: number) => setTimeout(() => session.destroy(new Error(`nothing was received for ${ms} ms`)), ms)
   let silence = giveUpAfter(10_000)
   let request: GrpcStream | undefined
   try {

@@ -91,7 +91,7 @@ function shallow(value: object): object {
   }
   const name = prototype?.constructor?.name
   warnOnce(
-    `a ${name} cannot be copied, since it has private content. Functions share it, so none may change it once it is put out`,
+    `a ${name} cannot be copied, since it has private content. Functions share it, so none may change it once it is emitted`,
   )
   return value
 }

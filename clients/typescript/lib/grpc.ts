@@ -26,7 +26,7 @@ async function* messages(chunks: AsyncIterable<Buffer>, heard?: () => void): Asy
       filled += copied
       if (filled < part.length) break
       const next = isHeader ? new DataView(part.buffer).getUint32(1) : 5
-      if (next > MESSAGE_BYTES) throw new Error("its answer is not that of a Holdfast node")
+      if (next > MESSAGE_BYTES) throw new Error("the response is not from a Holdfast node")
       if (!isHeader) yield part
       part = new Uint8Array(next)
       filled = 0

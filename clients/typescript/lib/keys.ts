@@ -17,7 +17,7 @@ export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
     const [order, shape] = [names.join(", "), names.sort().join(", ")]
     if (!orders.has(shape)) orders.set(shape, order)
     if (orders.get(shape) === order) return
-    warnOnce(`keys with the fields ${shape} come with them in different orders, and so count as different keys. Use one order`)
+    warnOnce(`keys with the fields ${shape} list them in different orders, and so count as different keys. Use one order`)
   }
   return (key) => {
     const encoded = (type.encodeKey ?? type.encode).call(

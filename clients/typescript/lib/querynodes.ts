@@ -60,7 +60,7 @@ export class QueryNodes {
     const connection = known && isOpen(known.session) ? known : dial(address, this.access)
     this.#connections.set(address, connection)
     const stream = openStream(connection.session, "QueryService/Query", connection.token())
-    const silence = setTimeout(() => connection.destroy(new Error("it has not answered in time")), ms)
+    const silence = setTimeout(() => connection.destroy(new Error("the node did not respond in time")), ms)
     let [answer, problem]: [QueryResponse | undefined, string] = [undefined, "the connection has ended"]
     try {
       stream.write(message)

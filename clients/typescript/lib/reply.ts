@@ -99,5 +99,5 @@ export class Reply {
 
 /** Rejects data that is too large for any message. */
 export function checkSize(bytes: number, limit = MESSAGE_BYTES): void {
-  if (bytes > limit) throw new RangeError(`${bytes} bytes are too many for one value: at most ${limit}`)
+  if (bytes > limit) throw new RangeError(`a value has ${bytes} bytes, but the limit is ${limit}`)
 }

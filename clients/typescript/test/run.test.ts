@@ -42,7 +42,7 @@ test("the log goes to the logger, and the end becomes an error with its reason",
 test("a stream that falls silent, or is no node's, is given up with the cause", async (t) => {
   const { log, options } = await node(t, Buffer.from("<html>"), frame({ heartbeat: { timeoutMs: 50 } }), frame({ end: {} }))
   await run(job, options)
-  assert.match(log.join("\n"), /not that of a Holdfast node.*\nwarn .*nothing has come for 50 ms/s)
+  assert.match(log.join("\n"), /not from a Holdfast node.*\nwarn .*nothing was received for 50 ms/s)
 })
 
 test("the signal ends a program that no node has answered", async (t) => {

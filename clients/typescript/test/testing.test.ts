@@ -259,7 +259,7 @@ const mistakes: Record<string, [() => hf.Stream<unknown>, RegExp]> = {
         .map(String),
     /name its class/,
   ],
-  "a value above a message": [() => hf.fromKafka(kafka).map(() => "x".repeat(5 << 20)), /5242880 bytes are too many/],
+  "a value above a message": [() => hf.fromKafka(kafka).map(() => "x".repeat(5 << 20)), /5242880 bytes, but the limit is/],
   "a time that is none": [
     () => hf.fromKafka({ ...kafka, eventTime: { timestamp: (text) => new Date(text) } }),
     /Invalid Date is not/,

@@ -89,10 +89,7 @@ test("an object without a prototype comes back without one, and as a key has the
 test("keys whose fields come in two orders are reported", async () => {
   const encode = keyEncoder(hf.json<object>())
   encode({ shop: 1, item: 2 })
-  assert.match(
-    await warning(() => encode({ item: 2, shop: 1 })),
-    /keys with the fields item, shop come with them in different orders/,
-  )
+  assert.match(await warning(() => encode({ item: 2, shop: 1 })), /keys with the fields item, shop list them in different orders/)
 })
 
 test("object reuse is set by the program, a variable or the file", () => {

@@ -242,7 +242,7 @@ public class DataStream<T> {
             return filter(any -> false).addSink(nowhere);
         }
         throw new IllegalArgumentException("expected a KafkaSink, FileSink, PostgresSink, ConnectorSink, PrintSink or DiscardingSink, "
-                + "and found " + sink + ": give a function of your own to sinkCommitted or addSink");
+                + "but got " + sink + ": give a function of your own to sinkCommitted or addSink");
     }
 
     /** Writes the values to Kafka. */

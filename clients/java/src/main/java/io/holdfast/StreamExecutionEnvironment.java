@@ -93,7 +93,7 @@ public final class StreamExecutionEnvironment {
     /** Chooses the clock of {@code timeWindow}, as in Flink 1. */
     public void setStreamTimeCharacteristic(TimeCharacteristic time) {
         if (time == TimeCharacteristic.IngestionTime) {
-            throw new IllegalArgumentException("there is no ingestion time: use EventTime, which goes by the timestamps of Kafka's records "
+            throw new IllegalArgumentException("there is no ingestion time: use EventTime, which uses the timestamps of the Kafka records "
                     + "unless the job assigns others");
         }
         processingTime = time == TimeCharacteristic.ProcessingTime;
@@ -206,7 +206,7 @@ public final class StreamExecutionEnvironment {
             Node step = graph.source(own, own.getProducedType(), Durations.atLeast(0, "the discovery interval", own.discoveryInterval()));
             return behind(step, (TypeInformation<T>) own.getProducedType()).name(name).timed(time, step);
         }
-        throw new IllegalArgumentException("expected a KafkaSource, a FileSource, a ConnectorSource or a CursorSource, and found "
+        throw new IllegalArgumentException("expected a KafkaSource, a FileSource, a ConnectorSource or a CursorSource, but got "
                 + source);
     }
 

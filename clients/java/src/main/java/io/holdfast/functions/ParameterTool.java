@@ -23,7 +23,7 @@ public final class ParameterTool extends ExecutionConfig.GlobalJobParameters {
         for (int i = 0; i < args.length; i++) {
             String name = args[i].replaceFirst("^--?", "");
             if (name.isEmpty() || name.equals(args[i])) {
-                throw new IllegalArgumentException("expected the name of an argument, such as --topic, and found \"" + args[i] + "\"");
+                throw new IllegalArgumentException("expected the name of an argument, such as --topic, but got \"" + args[i] + "\"");
             }
             boolean hasValue = i + 1 < args.length && (!args[i + 1].startsWith("-") || args[i + 1].matches("-\\.?\\d.*"));
             values.put(name, hasValue ? args[++i] : NO_VALUE);

@@ -159,7 +159,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     public void onClose(Status status, Metadata trailers) {
         if (!end.isDone()) {
             broken = status.getCode() + ": " + status.getDescription() + (status.getCause() == null ? "" : ": " + status.getCause());
-            String hint = status.getCode() == Status.Code.UNIMPLEMENTED ? "; the nodes are of a release without the simple mode" : "";
+            String hint = status.getCode() == Status.Code.UNIMPLEMENTED ? "; the nodes run a release that lacks the simple mode" : "";
             end.complete(REFUSALS.contains(status.getCode())
                     ? End.newBuilder().setExitStatus(78).setReason(status.getCode().name()).setMessage(broken + hint).build() : null);
         }

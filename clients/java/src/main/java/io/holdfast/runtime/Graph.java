@@ -75,7 +75,7 @@ public final class Graph {
     /** Builds the steps. A graph does that only once. */
     public List<Step> compile() throws Exception {
         if (nodes.isEmpty()) {
-            throw new IllegalStateException("the job has no steps: begin with fromSource or fromData, anew after each execute");
+            throw new IllegalStateException("the job has no steps: call fromSource or fromData first, and again after each execute");
         }
         modes = settings.get();
         timing.prune(nodes);

@@ -37,7 +37,7 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
         }
         int bytes = all.stream().mapToInt(ByteString::size).sum();
         if (bytes > Task.ROW_BYTES) {
-            throw new IllegalStateException("the operator states have " + bytes + " bytes, more than any backend takes");
+            throw new IllegalStateException("the operator states have " + bytes + " bytes, more than any backend accepts");
         }
         return all;
     }

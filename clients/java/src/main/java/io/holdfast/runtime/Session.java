@@ -51,7 +51,7 @@ public final class Session {
             plan.setConfigFile(Files.readString(Path.of(variable("HOLDFAST_CONFIG"))));
         }
         if (plan.build().getSerializedSize() > Task.ROW_BYTES) {
-            throw new IllegalArgumentException("the plan has more than " + Task.ROW_BYTES + " bytes: fromData is for few values");
+            throw new IllegalArgumentException("the plan has more than " + Task.ROW_BYTES + " bytes: fromData is meant for small inputs");
         }
         HttpServer probe = openProbe(variable("HOLDFAST_READY_ADDRESS"));
         showReady(false);

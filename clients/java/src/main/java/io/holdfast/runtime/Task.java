@@ -111,7 +111,7 @@ final class Task {
 
     static void checkSize(long bytes, int limit) {
         if (bytes > limit) {
-            throw new IllegalArgumentException("a value has " + bytes + " bytes, and may have " + limit);
+            throw new IllegalArgumentException("a value has " + bytes + " bytes, but the limit is " + limit);
         }
     }
 
@@ -287,7 +287,7 @@ final class Task {
         } else if (states.contains(state)) {
             return states.indexOf(state);
         } else if (has(state.getName())) {
-            throw new IllegalArgumentException("two states are called " + state.getName() + ", and differ in kind, type or TTL");
+            throw new IllegalArgumentException("two states are called " + state.getName() + ", but they differ in kind, type or TTL");
         } else if (answers != null) {
             throw new IllegalStateException("the state " + state.getName() + " is not declared: get it in open or initializeState, "
                     + "keep its descriptor in a field, or name it in broadcast");

@@ -136,7 +136,7 @@ final class Exact {
         if (ofEnums) {
             return value instanceof EnumSet<?> ? EnumSet.class : EnumMap.class;
         } else if (!declared.isPrimitive() && !declared.isAssignableFrom(type)) {
-            throw new Loss("a " + value.getClass().getName() + " cannot be made again, since it has no constructor without arguments");
+            throw new Loss("a " + value.getClass().getName() + " cannot be recreated, since it has no constructor without arguments");
         }
         return type;
     }

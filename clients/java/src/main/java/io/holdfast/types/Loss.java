@@ -68,13 +68,13 @@ final class Loss extends IOException {
                 loss = ofParts(Exact.partsOf(sent), Exact.partsOf(arrived), depth);
             } else if (!shape.open && !Objects.deepEquals(sent, arrived) && !(Exact.printsItsContent(sent)
                     && sent.toString().equals(arrived.toString()))) {
-                loss = new Loss("a " + sent.getClass().getName() + " comes back with another content");
+                loss = new Loss("a " + sent.getClass().getName() + " comes back with different content");
             }
             return loss != null || sent.getClass() != arrived.getClass() ? loss : ofFields(shape, sent, arrived, depth);
         }
 
         private Loss ofParts(List<?> sent, List<?> arrived, int depth) {
-            Loss loss = sent.size() == arrived.size() ? null : new Loss("it comes back with another number of elements");
+            Loss loss = sent.size() == arrived.size() ? null : new Loss("it comes back with a different number of elements");
             for (int i = 0; loss == null && i < sent.size(); i++) {
                 loss = of(sent.get(i), arrived.get(i), depth + 1);
             }

@@ -87,12 +87,12 @@ final class Tagged {
         if (simple >= 0) {
             return (value, form) -> tag(simple, named.encode(value));
         } else if (type.getName().startsWith("org.apache.avro.")) {
-            throw new IOException("a " + type.getName() + " does not tell its whole type: name it, as with returns(...)");
+            throw new IOException("a " + type.getName() + " does not reveal its full type: name it, as with returns(...)");
         } else if (named == Types.ANY) {
             return (value, form) -> {
                 try {
                     if (form == Form.UNCHECKED) {
-                        throw new Loss("its class does not tell its whole type");
+                        throw new Loss("its class does not reveal its full type");
                     }
                     return tag(EXACT, Exact.encode(value));
                 } catch (Loss loss) {

@@ -110,7 +110,7 @@ public final class Types {
 
     private static byte[] utf8(String text) throws IOException {
         if (!isWellFormed(text)) { // getBytes would write "?", and so make one key of two
-            throw new IOException("a text has half of a surrogate pair, which UTF-8 cannot hold");
+            throw new IOException("a string contains an unpaired surrogate, which UTF-8 cannot encode");
         }
         return text.getBytes(UTF_8);
     }
