@@ -40,6 +40,26 @@ func TestDriver_RescalesWithTheProcessesThatAreThere(t *testing.T) {
 	}
 }
 
+func TestDriver_ARescaleCountsTheSlotsThatANodeRunsForAProcess(t *testing.T) {
+	l := newLeader(t)
+	l.SetVersion(6)
+	l.Must(l.StartOf("a", "one", 2))
+	l.Must(coordinator.Splits("one", 100, 200))
+	for i, uid := range []string{"counter", "counter", "source", "source"} {
+		s := string(rune('a' + i))
+		l.streams["node"] = append(l.streams["node"], &internalv1.OperatorStream{
+			SessionId: s, JobId: "one", OperatorUids: []string{uid}, InstanceId: "i" + s, ProcessId: "p", AcceptsEdges: true, TaskSlots: new(uint32),
+		})
+	}
+	l.pass(time.Second)
+	for _, parallelism := range []uint32{1, 9} {
+		to := []*holdfastv1.ParallelismOverride{coordinator.CounterAt(parallelism, 2)}
+		if missing, all := l.d.ShortOf(l.now, l.M.View, "one", to); missing != 0 {
+			t.Errorf("at the parallelism %d, %d of %d slots are missing", parallelism, missing, all)
+		}
+	}
+}
+
 // A job that leaves its parallelism to the cluster follows its processes, once their number has been another one for a while.
 func TestDriver_AutoParallelism(t *testing.T) {
 	l := newLeader(t)

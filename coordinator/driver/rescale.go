@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -35,16 +36,19 @@ func (d *Driver) missingAt(now time.Time, view *coordinator.View, old, next *int
 	return missing
 }
 
-// offers returns the slots that the processes will offer after a rescale, each represented by a stream of its process.
+// offers returns the slots that the processes will offer after a rescale, each represented by a stream of its process. The
+// streams that a node opens for a process have that process's id but other operators, so they are counted apart.
 func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby) {
-	byProcess := map[string][]standby{}
+	type offerer struct{ process, operators string }
+	byProcess := map[offerer][]standby{}
 	for node, r := range d.reports {
 		if now.Sub(r.at) > d.cfg.NodeSilence {
 			continue
 		}
 		for _, s := range slices.Concat(r.byJob[old.JobId], r.byJob[next.JobId]) {
 			if !d.exited(s.ProcessId) {
-				byProcess[s.ProcessId] = append(byProcess[s.ProcessId], standby{node, r.incarnation, s, false})
+				from := offerer{s.ProcessId, strings.Join(s.OperatorUids, "\x00")}
+				byProcess[from] = append(byProcess[from], standby{node, r.incarnation, s, false})
 			}
 		}
 	}

@@ -166,6 +166,8 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		}
 		d := view.Describe(res.JobId)
 		sameRun = d.GetSummary().GetSubmissionId() == r.SubmissionId
+		// A program divides the streams between itself and the nodes by the parallelism in this specification.
+		out.Spec = coordinator.ScaledSpec(spec, d.GetParallelismOverrides())
 		out.Streams = ownStreams(d) + uint32(view.StreamsOf(res.JobId)-len(d.GetSubtasks()))
 	})
 	if !res.Joined {
