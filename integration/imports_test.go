@@ -65,7 +65,7 @@ const traitsDir, unitsDir = "proto/traits", "internal/flinkunits"
 var engineOrder = []string{
 	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "jsoncodec", "rowcodec",
 	"statecodec", "edgecodec", "aggregate", "workingcopy", "reading", "slot", "chain", "state", "waiting", "provisional", "window",
-	"through", "job", "rounds", "faketest",
+	"through", "job", "rounds", "builtin", "faketest",
 }
 
 // serverRooms tells for each room of the server which others its packages may import outside of tests; see

@@ -111,6 +111,7 @@ var kindNames = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:    "an interval join",
 	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:       "a table join",
 	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: "an as-of table join",
+	holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN:         "a built-in operator",
 }
 
 // CheckDefinition refuses an operator that cannot take over the windows or joined values of its predecessor. State without a definition comes

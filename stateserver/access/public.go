@@ -17,6 +17,7 @@ var publicFields = map[protoreflect.Name]string{
 	"AggregateDefinition":     "name kind",
 	"WatermarkStrategy":       "alignment_group follows_sink",
 	"Elsewhere":               "input_type output_type",
+	"BuiltIn":                 "name properties",
 	"OperatorInput":           "operator_uid key_type",
 	"KeyType":                 "operator_uid type",
 	"StateDescriptor":         "name type map_key_type",

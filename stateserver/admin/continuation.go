@@ -142,7 +142,7 @@ func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 			continue
 		}
 		timed++
-		if timed > 1 || o.Definition.LeftOuter || o.Definition.Windows.GetGapMs() > 0 {
+		if timed > 1 || o.Definition.LeftOuter || o.Definition.Windows.GetGapMs() > 0 || o.Definition.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN {
 			return true
 		}
 	}

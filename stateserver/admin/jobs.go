@@ -101,6 +101,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
+	if e := completeBuiltIns(spec); e != nil {
+		return nil, failure.Status(e)
+	}
 	spec, e = jobspec.Normalize(spec, version)
 	if e != nil {
 		return nil, failure.Status(e)

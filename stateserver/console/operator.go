@@ -137,6 +137,8 @@ func outside(o *holdfastv1.Operator) cell {
 		return topics(source.GetTopics()).noted(plain(source.GetConnector()) + " source")
 	case sink != nil:
 		return topics(sink.GetTopics()).noted(plain(sink.GetConnector()) + " sink, " + guarantee(sink))
+	case o.GetBuiltIn() != nil:
+		return text("").noted("a built-in operator of the nodes")
 	case o.GetElsewhere() != nil:
 		return text("").noted("a function of another program")
 	}

@@ -51,6 +51,8 @@ func definition(d *holdfastv1.OperatorDefinition) string {
 	switch w := d.GetWindows(); {
 	case d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
 		return "an interval join"
+	case d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN:
+		return "a built-in operator"
 	case w == nil:
 		return "a join with a table"
 	case w.Count > 0:

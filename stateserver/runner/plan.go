@@ -44,6 +44,8 @@ type planner struct {
 	attached *job.Attached
 	// job is the job's name, which decides which secrets it may use.
 	job string
+	// submitted is the specification of the job if the program has submitted it itself.
+	submitted *holdfastv1.JobSpec
 	// outputs and uses are by step, and then by the number of the output.
 	outputs [][]*stream
 	uses    []map[uint32]*use
@@ -77,7 +79,7 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 	}
 	switch {
 	case plan.GetSubmitted() != nil:
-		return b.runSources(ctx)
+		return b.runSubmitted(ctx)
 	case plan.GetAttach():
 		b.attached = env.AttachTo(env.JobName)
 		if err := b.eachStep(b.attach); err != nil {
@@ -96,7 +98,8 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 func (b *planner) findJob(ctx context.Context) (err error) {
 	b.job = b.env.JobName
 	if b.plan.GetSubmitted() != nil {
-		b.job, err = b.nameOf(ctx, b.plan.GetSubmitted().GetJobId())
+		b.submitted, err = b.specOf(ctx, b.plan.GetSubmitted().GetJobId())
+		b.job = b.submitted.GetName()
 	}
 	if err == nil {
 		err = b.session.cfg.Node().MayRun(b.session.ctx, b.job)
@@ -108,14 +111,14 @@ func (b *planner) findJob(ctx context.Context) (err error) {
 	return slot.NewFatal(err)
 }
 
-func (b *planner) nameOf(ctx context.Context, jobID string) (string, error) {
+func (b *planner) specOf(ctx context.Context, jobID string) (*holdfastv1.JobSpec, error) {
 	conn, err := link{b.session}.Dial(job.ThisNode)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer conn.Close()
 	found, err := holdfastv1.NewJobServiceClient(conn).Describe(ctx, &holdfastv1.DescribeRequest{Job: jobID})
-	return found.GetJob().GetSummary().GetName(), err
+	return found.GetJob().GetSpec(), err
 }
 
 func checkPlan(plan *simplev1.Plan) error {
@@ -292,6 +295,8 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 		return b.join(step, kind.Join, arguments)
 	case *simplev1.Step_Final:
 		return b.final(step, kind.Final, arguments)
+	case *simplev1.Step_BuiltIn:
+		return b.builtIn(step, kind.BuiltIn, arguments)
 	case *simplev1.Step_Elsewhere:
 		return b.elsewhere(step, kind.Elsewhere, arguments)
 	case *simplev1.Step_KafkaSink, *simplev1.Step_ConnectorSink:
@@ -351,9 +356,9 @@ func (b *planner) argument(inputs []*simplev1.Input) (chain.Input[row], error) {
 	case !isKeyed(first):
 		return all, nil
 	case first.GetPartitioning() == simplev1.Partitioning_PARTITIONING_BY_KEY:
-		return b.graph.KeyBy(all, keyType(first), holdfastv1.Partitioning_PARTITIONING_HASH), nil
+		return rounds.KeyBy(all, keyType(first), holdfastv1.Partitioning_PARTITIONING_HASH), nil
 	}
-	return b.graph.KeyBy(all, keyType(first), holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED), nil
+	return rounds.KeyBy(all, keyType(first), holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED), nil
 }
 
 func (b *planner) input(in *simplev1.Input) (*stream, error) {
@@ -397,7 +402,7 @@ func hasKeys(s *simplev1.Step) bool {
 		return kind.KafkaSource.GetWithKeys()
 	case *simplev1.Step_GivenSource:
 		return kind.GivenSource.GetRecords().GetKeys() != nil
-	case *simplev1.Step_ConnectorSource, *simplev1.Step_ProgramSource, *simplev1.Step_Elsewhere, *simplev1.Step_Final:
+	case *simplev1.Step_ConnectorSource, *simplev1.Step_ProgramSource, *simplev1.Step_Elsewhere, *simplev1.Step_Final, *simplev1.Step_BuiltIn:
 		return false
 	}
 	return true

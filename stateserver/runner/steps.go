@@ -21,11 +21,9 @@ import (
 )
 
 const (
-	// maxMillis is a hundred years: sums of a few such times do not overflow.
-	maxMillis = 100 * 366 * 24 * 3600 * 1000
-	// maxOverlap is the maximum number of sliding windows that one record may belong to.
-	maxOverlap = 100_000
-	// maxAccumulators is that maximum if each window has an accumulator.
+	maxMillis  = window.MaxMillis
+	maxOverlap = window.MaxOverlap
+	// maxAccumulators is the maximum number of windows that one record may belong to if each of them has an accumulator.
 	maxAccumulators = 100
 )
 

@@ -15,12 +15,15 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// runSources runs the sources of a job that the program has submitted itself (rules S18 and S27).
-func (b *planner) runSources(ctx context.Context) error {
+// runSubmitted runs the sources and the built-in operators of a job that the program has submitted itself (rules S18, S27 and S32).
+func (b *planner) runSubmitted(ctx context.Context) error {
 	boundedFiles := false
 	err := b.eachStep(func(i int, s *simplev1.Step, step rounds.Step) error {
 		if s.GetFunction().GetAssignsTimestamps() {
 			return b.checkAssigner(i, s)
+		}
+		if s.GetBuiltIn() != nil {
+			return b.submittedBuiltIn(step.UID)
 		}
 		src, err := b.sourceOf(i, s, step.UID)
 		if err != nil {

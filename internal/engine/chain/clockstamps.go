@@ -27,7 +27,8 @@ func (g *Graph) feedsEventTime(from *Node) bool {
 		if !slices.ContainsFunc(n.Inputs, func(in Edge) bool { return after[in.From] }) {
 			continue
 		}
-		if n.closesByEventTime() || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN) || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF) {
+		if n.closesByEventTime() || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN) || n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF) ||
+			n.is(holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN) {
 			return true
 		}
 		after[n] = true

@@ -90,6 +90,7 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 			}
 			here := b.Place(n.UID)
 			out, err := open(b, false)
+			out = withSentKey(b.Task, by, out)
 			return func(value []byte) error {
 				here.Enter()
 				v, rest, err := codec.DecodeFirst(value)

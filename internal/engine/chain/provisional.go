@@ -49,7 +49,7 @@ func (n *Node) emitsProvisional(side bool) bool {
 	switch {
 	case side && n.Definition() != nil: // late records
 		return false
-	case n.closesByEventTime(), n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF):
+	case n.closesByEventTime(), n.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF), n.is(holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN):
 		return true
 	case n.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN):
 		return n.Definition().GetLeftOuter() || n.HasProvisionalInput()

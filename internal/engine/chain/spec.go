@@ -36,8 +36,8 @@ func (g *Graph) CheckGraph() []error {
 	return slices.Concat(problems, g.checkAssigners(), g.checkOnNodes(), []error{g.checkCrossing()})
 }
 
-// operator describes a node for the job's specification. It opens the node's function to learn its states.
-func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) {
+// DescribeOperator describes a node for the job's specification. It opens the node's function to learn its states.
+func (g *Graph) DescribeOperator(jobName string, n *Node) (*holdfastv1.Operator, error) {
 	op := &holdfastv1.Operator{
 		Uid: n.UID, Name: n.Name, NewChain: n.apart(), Parallelism: uint32(g.ParallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.MaxParallel, g.MaxParallel)),
 	}
@@ -113,7 +113,7 @@ func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 func (g *Graph) Describe(jobName string) (operators []*holdfastv1.Operator, _ error) {
 	for _, n := range g.Nodes {
 		g.planWithdrawals(n)
-		op, err := g.operator(jobName, n)
+		op, err := g.DescribeOperator(jobName, n)
 		if err != nil {
 			return nil, fmt.Errorf("operator %q: %w", n.UID, err)
 		}

@@ -51,6 +51,8 @@ type Keying[T any] struct {
 	// ByOrigin is set instead of Encode if provisional values are partitioned by their origin, and all other values by their
 	// sender.
 	ByOrigin bool
+	// WithKey is set if only the sender can compute keys. It returns a received value together with its key.
+	WithKey func(v T, key []byte) T
 }
 
 // DataStream implements Input.

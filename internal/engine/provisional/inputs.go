@@ -268,6 +268,18 @@ func (p *Inputs) Between(from, to int64) ([]Input, error) {
 	return p.read(keys)
 }
 
+// FirstTime returns the earliest time that has an input, from one time to another, both included.
+func (p *Inputs) FirstTime(from, to int64) (at int64, found bool, err error) {
+	if p.index == nil {
+		return 0, false, nil
+	}
+	keys, err := p.keysBetween(from, to)
+	if err != nil || len(keys) == 0 {
+		return 0, false, err
+	}
+	return timeOf(keys[0]), true, nil
+}
+
 // Times returns the times that have inputs, in order.
 func (p *Inputs) Times() (times []int64, err error) {
 	for from := int64(math.MinInt64); p.index != nil; {

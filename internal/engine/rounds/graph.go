@@ -39,8 +39,8 @@ func (g *Graph) NewChain() uint64 { return g.tasks.Add(1) }
 // Reader creates, for each attempt, the function that converts the i-th record of a run into a row.
 type Reader = func() func(run *slot.Run, i int) Row
 
-// settle applies a step's settings to the operator of a stream.
-func (g *Graph) settle(step Step, s *chain.Stream[Row]) *chain.Stream[Row] {
+// Settle applies a step's settings to the operator of a stream.
+func (g *Graph) Settle(step Step, s *chain.Stream[Row]) *chain.Stream[Row] {
 	g.settleNode(step, s.Node)
 	return s.Returns(Rows{})
 }
@@ -73,11 +73,11 @@ func (g *Graph) Source(step Step, src source.Source, reader Reader) *chain.Strea
 			return out(read(b.Task.Run, i))
 		}, err
 	}
-	return g.settle(step, s)
+	return g.Settle(step, s)
 }
 
 // KeyBy keys a stream by the keys that its rows already have.
-func (g *Graph) KeyBy(s *chain.Stream[Row], keyType string, p holdfastv1.Partitioning) *chain.KeyedStream[string, Row] {
+func KeyBy(s *chain.Stream[Row], keyType string, p holdfastv1.Partitioning) *chain.KeyedStream[string, Row] {
 	return &chain.KeyedStream[string, Row]{Base: s, Selector: func(r Row) string { return string(r.Key) }, By: rowKeys(keyType, p)}
 }
 
@@ -145,7 +145,7 @@ func (g *Graph) assign(n *chain.Node) {
 
 // Final adds an operator that holds provisional rows until they are final.
 func (g *Graph) Final(step Step, in *chain.Stream[Row], wait provisional.Wait) *chain.Stream[Row] {
-	return g.settle(step, provisional.Final(in, step.UID, wait, func(*chain.Operator) (statecodec.Codec[Row], error) {
+	return g.Settle(step, provisional.Final(in, step.UID, wait, func(*chain.Operator) (statecodec.Codec[Row], error) {
 		return statecodec.Codec[Row]{
 			Encode: Rows{}.Serialize,
 			Decode: func(b []byte) (Row, error) { return Rows{}.Deserialize(bytes.Clone(b)) },
@@ -177,7 +177,7 @@ func (g *Graph) Elsewhere(step Step, in chain.Input[Row], types *holdfastv1.Else
 	if timers {
 		out.Node.States = slices.Concat(states, chain.UserTimerStates())
 	}
-	return g.settle(step, out)
+	return g.Settle(step, out)
 }
 
 // Attach provides the function for an operator of another program's job.

@@ -24,7 +24,7 @@ func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 	default:
 		fn.table, fn.rowJoiner = true, window.NewTableJoin[string](j.Kind == TableJoinAsOf, tableValue, j.Merge, pair)
 	}
-	return g.settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
+	return g.Settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
 }
 
 // tableValue returns the value of a table's row, or nil if the row deletes its key.

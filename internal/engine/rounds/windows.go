@@ -43,7 +43,7 @@ func (g *Graph) Window(step Step, in *chain.KeyedStream[string, Row], assigner w
 	if how.Late {
 		tooLate = chain.GetSideOutput[Row](results, lateRows).Returns(Rows{})
 	}
-	return g.settle(step, results), tooLate
+	return g.Settle(step, results), tooLate
 }
 
 func appendRows(dst []byte, rows []Row) []byte {

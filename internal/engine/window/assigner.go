@@ -49,6 +49,9 @@ func Counted(size, slide int) Assigner {
 	return Assigner{kind: byCount, counted: int64(size), interval: int64(slide)}
 }
 
+// IsByCount reports whether the windows count values.
+func (a Assigner) IsByCount() bool { return a.kind == byCount }
+
 var errOffset = errors.New("only tumbling and sliding windows have an offset or a time zone")
 
 func (a Assigner) check() error {
@@ -104,3 +107,21 @@ func (a Assigner) definition() *holdfastv1.WindowDefinition {
 func floorMod(n, by int64) int64 { return (n%by + by) % by }
 
 func milliseconds(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
+
+func duration(ms uint64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// assignerOf is the inverse of Assigner.definition.
+func assignerOf(d *holdfastv1.WindowDefinition) (a Assigner, err error) {
+	switch {
+	case d.GetCount() > 0:
+		return Counted(int(d.GetCount()), int(d.GetCountSlide())), nil
+	case d.GetGapMs() > 0:
+		return Sessions(duration(d.GetGapMs()), d.GetProcessingTime()), nil
+	}
+	a = Sliding(duration(d.GetSizeMs()), duration(d.GetSlideMs()), d.GetProcessingTime())
+	a.months, a.Offset = int(d.GetMonths()), duration(d.GetOffsetMs())
+	if d.GetTimeZone() != "" {
+		a.Zone, err = LoadZone(d.GetTimeZone())
+	}
+	return a, err
+}

@@ -1,8 +1,6 @@
 package window
 
 import (
-	"time"
-
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -21,19 +19,13 @@ type Stored struct {
 }
 
 // LayoutOf returns the layout of the windows that a job's specification defines.
-func LayoutOf(d *holdfastv1.WindowDefinition) (_ *Layout, err error) {
-	switch {
-	case d.GetCount() > 0:
-		return &Layout{definition: d, kind: byCount}, nil
-	case d.GetGapMs() > 0:
-		return &Layout{definition: d, kind: bySession}, nil
+func LayoutOf(d *holdfastv1.WindowDefinition) (*Layout, error) {
+	a, err := assignerOf(d)
+	if err != nil {
+		return nil, err
 	}
-	duration := func(ms uint64) time.Duration { return time.Duration(ms) * time.Millisecond }
-	a := Assigner{size: duration(d.GetSizeMs()), slide: duration(d.GetSlideMs()), months: int(d.GetMonths()), Offset: duration(d.GetOffsetMs())}
-	if d.GetTimeZone() != "" {
-		if a.Zone, err = LoadZone(d.TimeZone); err != nil {
-			return nil, err
-		}
+	if a.kind != byTime {
+		return &Layout{definition: d, kind: a.kind}, nil
 	}
 	aligned, err := a.aligned()
 	if err != nil {

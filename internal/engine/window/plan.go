@@ -1,6 +1,7 @@
 package window
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,6 +24,28 @@ type Plan struct {
 	// Late is the ID of the side output for late values, or nil.
 	Late  *string
 	Early time.Duration
+}
+
+// Bounds of the windows that a node runs for a program.
+const (
+	// MaxMillis is a hundred years: sums of a few such times do not overflow.
+	MaxMillis = 100 * 366 * 24 * 3600 * 1000
+	// MaxOverlap is the maximum number of sliding windows that one record may belong to.
+	MaxOverlap = 100_000
+)
+
+// PlanOf returns the settings that the definition of a window describes, without an output for late records.
+func PlanOf(d *holdfastv1.OperatorDefinition) (plan Plan, err error) {
+	w := d.GetWindows()
+	if max(w.GetSizeMs(), w.GetSlideMs(), w.GetOffsetMs(), w.GetGapMs(), d.GetAllowedLatenessMs(), d.GetEarlyResultsMs()) > MaxMillis {
+		return plan, errors.New("the times of windows must be at most 100 years")
+	}
+	if overlap := w.GetSizeMs() / max(w.GetSlideMs(), 1); overlap > MaxOverlap {
+		return plan, fmt.Errorf("a record would be in %d sliding windows, but the limit is %d; use a larger slide", overlap, MaxOverlap)
+	}
+	plan.Lateness, plan.Early = duration(d.GetAllowedLatenessMs()), duration(d.GetEarlyResultsMs())
+	plan.Assigner, err = assignerOf(w)
+	return plan, err
 }
 
 func (p *Plan) check() error {

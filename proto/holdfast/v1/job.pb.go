@@ -84,6 +84,8 @@ const (
 	OperatorKind_OPERATOR_KIND_INTERVAL_JOIN    OperatorKind = 3
 	OperatorKind_OPERATOR_KIND_TABLE_JOIN       OperatorKind = 4
 	OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF OperatorKind = 5
+	// Any other operator that goes by event time and takes withdrawals, such as distinct. From cluster version 11 on.
+	OperatorKind_OPERATOR_KIND_BUILT_IN OperatorKind = 6
 )
 
 // Enum value maps for OperatorKind.
@@ -95,6 +97,7 @@ var (
 		3: "OPERATOR_KIND_INTERVAL_JOIN",
 		4: "OPERATOR_KIND_TABLE_JOIN",
 		5: "OPERATOR_KIND_TABLE_JOIN_AS_OF",
+		6: "OPERATOR_KIND_BUILT_IN",
 	}
 	OperatorKind_value = map[string]int32{
 		"OPERATOR_KIND_UNSPECIFIED":      0,
@@ -103,6 +106,7 @@ var (
 		"OPERATOR_KIND_INTERVAL_JOIN":    3,
 		"OPERATOR_KIND_TABLE_JOIN":       4,
 		"OPERATOR_KIND_TABLE_JOIN_AS_OF": 5,
+		"OPERATOR_KIND_BUILT_IN":         6,
 	}
 )
 
@@ -1457,7 +1461,10 @@ type Operator struct {
 	Watermarks *WatermarkStrategy `protobuf:"bytes,50,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
 	// For a window or a join: what its state means. Clusters before version 8 leave it out, together with the state
 	// $data-time.
-	Definition    *OperatorDefinition `protobuf:"bytes,70,opt,name=definition,proto3" json:"definition,omitempty"`
+	Definition *OperatorDefinition `protobuf:"bytes,70,opt,name=definition,proto3" json:"definition,omitempty"`
+	// Set for a built-in operator that the nodes run for a program of the full protocol (docs/protocol.md, 16.10). The node that takes the
+	// submission adds the operator's states, and completes its definition. From cluster version 11 on.
+	BuiltIn       *BuiltIn `protobuf:"bytes,71,opt,name=built_in,json=builtIn,proto3" json:"built_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1597,6 +1604,66 @@ func (x *Operator) GetDefinition() *OperatorDefinition {
 	return nil
 }
 
+func (x *Operator) GetBuiltIn() *BuiltIn {
+	if x != nil {
+		return x.BuiltIn
+	}
+	return nil
+}
+
+// BuiltIn names a built-in operator of the nodes. docs/simple-mode.md lists the operators and their properties.
+type BuiltIn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Properties    map[string]string      `protobuf:"bytes,2,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BuiltIn) Reset() {
+	*x = BuiltIn{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BuiltIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BuiltIn) ProtoMessage() {}
+
+func (x *BuiltIn) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BuiltIn.ProtoReflect.Descriptor instead.
+func (*BuiltIn) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *BuiltIn) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *BuiltIn) GetProperties() map[string]string {
+	if x != nil {
+		return x.Properties
+	}
+	return nil
+}
+
 // OperatorDefinition describes a window or a join. A new version of a program takes over the state of the operator only if the two
 // definitions agree (docs/protocol.md, section 16).
 type OperatorDefinition struct {
@@ -1604,7 +1671,7 @@ type OperatorDefinition struct {
 	Kind  OperatorKind           `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.OperatorKind" json:"kind,omitempty"`
 	// Set for WINDOW and WINDOW_JOIN.
 	Windows *WindowDefinition `protobuf:"bytes,2,opt,name=windows,proto3" json:"windows,omitempty"`
-	// What a WINDOW computes.
+	// What a WINDOW or a BUILT_IN computes.
 	Aggregates        []*AggregateDefinition `protobuf:"bytes,3,rep,name=aggregates,proto3" json:"aggregates,omitempty"`
 	AllowedLatenessMs uint64                 `protobuf:"varint,4,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
 	// Late records go to a side output. Without withdraws, results are then never revised.
@@ -1628,7 +1695,7 @@ type OperatorDefinition struct {
 
 func (x *OperatorDefinition) Reset() {
 	*x = OperatorDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1707,7 @@ func (x *OperatorDefinition) String() string {
 func (*OperatorDefinition) ProtoMessage() {}
 
 func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1720,7 @@ func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorDefinition.ProtoReflect.Descriptor instead.
 func (*OperatorDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *OperatorDefinition) GetKind() OperatorKind {
@@ -1764,7 +1831,7 @@ type WindowDefinition struct {
 
 func (x *WindowDefinition) Reset() {
 	*x = WindowDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1843,7 @@ func (x *WindowDefinition) String() string {
 func (*WindowDefinition) ProtoMessage() {}
 
 func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1856,7 @@ func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowDefinition.ProtoReflect.Descriptor instead.
 func (*WindowDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *WindowDefinition) GetSizeMs() uint64 {
@@ -1861,6 +1928,7 @@ type AggregateDefinition struct {
 	// Empty where the window has a single aggregate without a name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// count, sum, min, max, average, reduce, aggregate (a function of the user's) or values (the window keeps them all). Empty: unknown.
+	// A built-in operator has its name here, followed by the settings that its state depends on.
 	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1868,7 +1936,7 @@ type AggregateDefinition struct {
 
 func (x *AggregateDefinition) Reset() {
 	*x = AggregateDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +1948,7 @@ func (x *AggregateDefinition) String() string {
 func (*AggregateDefinition) ProtoMessage() {}
 
 func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +1961,7 @@ func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateDefinition.ProtoReflect.Descriptor instead.
 func (*AggregateDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AggregateDefinition) GetName() string {
@@ -1937,7 +2005,7 @@ type OperatorTotals struct {
 
 func (x *OperatorTotals) Reset() {
 	*x = OperatorTotals{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2017,7 @@ func (x *OperatorTotals) String() string {
 func (*OperatorTotals) ProtoMessage() {}
 
 func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2030,7 @@ func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorTotals.ProtoReflect.Descriptor instead.
 func (*OperatorTotals) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *OperatorTotals) GetOperatorUid() string {
@@ -2048,7 +2116,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2128,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2141,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Notice) GetKind() string {
@@ -2116,7 +2184,7 @@ type WatermarkStrategy struct {
 
 func (x *WatermarkStrategy) Reset() {
 	*x = WatermarkStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2128,7 +2196,7 @@ func (x *WatermarkStrategy) String() string {
 func (*WatermarkStrategy) ProtoMessage() {}
 
 func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2141,7 +2209,7 @@ func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkStrategy.ProtoReflect.Descriptor instead.
 func (*WatermarkStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WatermarkStrategy) GetMaxOutOfOrdernessMs() uint64 {
@@ -2213,7 +2281,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2293,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2306,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -2271,7 +2339,7 @@ type OperatorInput struct {
 
 func (x *OperatorInput) Reset() {
 	*x = OperatorInput{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2283,7 +2351,7 @@ func (x *OperatorInput) String() string {
 func (*OperatorInput) ProtoMessage() {}
 
 func (x *OperatorInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2296,7 +2364,7 @@ func (x *OperatorInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorInput.ProtoReflect.Descriptor instead.
 func (*OperatorInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *OperatorInput) GetOperatorUid() string {
@@ -2339,7 +2407,7 @@ type KeyType struct {
 
 func (x *KeyType) Reset() {
 	*x = KeyType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2419,7 @@ func (x *KeyType) String() string {
 func (*KeyType) ProtoMessage() {}
 
 func (x *KeyType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2432,7 @@ func (x *KeyType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyType.ProtoReflect.Descriptor instead.
 func (*KeyType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KeyType) GetOperatorUid() string {
@@ -2406,7 +2474,7 @@ type StateDescriptor struct {
 
 func (x *StateDescriptor) Reset() {
 	*x = StateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2418,7 +2486,7 @@ func (x *StateDescriptor) String() string {
 func (*StateDescriptor) ProtoMessage() {}
 
 func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2431,7 +2499,7 @@ func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateDescriptor.ProtoReflect.Descriptor instead.
 func (*StateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StateDescriptor) GetName() string {
@@ -2503,7 +2571,7 @@ type MigratedType struct {
 
 func (x *MigratedType) Reset() {
 	*x = MigratedType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2515,7 +2583,7 @@ func (x *MigratedType) String() string {
 func (*MigratedType) ProtoMessage() {}
 
 func (x *MigratedType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2528,7 +2596,7 @@ func (x *MigratedType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MigratedType.ProtoReflect.Descriptor instead.
 func (*MigratedType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MigratedType) GetTypeVersion() uint32 {
@@ -2566,7 +2634,7 @@ type OperatorStateDescriptor struct {
 
 func (x *OperatorStateDescriptor) Reset() {
 	*x = OperatorStateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2646,7 @@ func (x *OperatorStateDescriptor) String() string {
 func (*OperatorStateDescriptor) ProtoMessage() {}
 
 func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +2659,7 @@ func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStateDescriptor.ProtoReflect.Descriptor instead.
 func (*OperatorStateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *OperatorStateDescriptor) GetName() string {
@@ -2649,7 +2717,7 @@ type StateTtl struct {
 
 func (x *StateTtl) Reset() {
 	*x = StateTtl{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2661,7 +2729,7 @@ func (x *StateTtl) String() string {
 func (*StateTtl) ProtoMessage() {}
 
 func (x *StateTtl) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2674,7 +2742,7 @@ func (x *StateTtl) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTtl.ProtoReflect.Descriptor instead.
 func (*StateTtl) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StateTtl) GetTtlMs() uint64 {
@@ -2720,7 +2788,7 @@ type SourceSpec struct {
 
 func (x *SourceSpec) Reset() {
 	*x = SourceSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +2800,7 @@ func (x *SourceSpec) String() string {
 func (*SourceSpec) ProtoMessage() {}
 
 func (x *SourceSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +2813,7 @@ func (x *SourceSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceSpec.ProtoReflect.Descriptor instead.
 func (*SourceSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SourceSpec) GetConnector() string {
@@ -2811,7 +2879,7 @@ type SourceTraits struct {
 
 func (x *SourceTraits) Reset() {
 	*x = SourceTraits{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2823,7 +2891,7 @@ func (x *SourceTraits) String() string {
 func (*SourceTraits) ProtoMessage() {}
 
 func (x *SourceTraits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2836,7 +2904,7 @@ func (x *SourceTraits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTraits.ProtoReflect.Descriptor instead.
 func (*SourceTraits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SourceTraits) GetBounded() bool {
@@ -2904,7 +2972,7 @@ type SinkSpec struct {
 
 func (x *SinkSpec) Reset() {
 	*x = SinkSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2916,7 +2984,7 @@ func (x *SinkSpec) String() string {
 func (*SinkSpec) ProtoMessage() {}
 
 func (x *SinkSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2929,7 +2997,7 @@ func (x *SinkSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkSpec.ProtoReflect.Descriptor instead.
 func (*SinkSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SinkSpec) GetConnector() string {
@@ -2997,7 +3065,7 @@ type SinkTraits struct {
 
 func (x *SinkTraits) Reset() {
 	*x = SinkTraits{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3009,7 +3077,7 @@ func (x *SinkTraits) String() string {
 func (*SinkTraits) ProtoMessage() {}
 
 func (x *SinkTraits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3022,7 +3090,7 @@ func (x *SinkTraits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTraits.ProtoReflect.Descriptor instead.
 func (*SinkTraits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SinkTraits) GetGathered() bool {
@@ -3107,7 +3175,7 @@ type CheckpointConfig struct {
 
 func (x *CheckpointConfig) Reset() {
 	*x = CheckpointConfig{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3119,7 +3187,7 @@ func (x *CheckpointConfig) String() string {
 func (*CheckpointConfig) ProtoMessage() {}
 
 func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3132,7 +3200,7 @@ func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointConfig.ProtoReflect.Descriptor instead.
 func (*CheckpointConfig) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckpointConfig) GetIntervalMs() uint64 {
@@ -3236,7 +3304,7 @@ type RestartStrategy struct {
 
 func (x *RestartStrategy) Reset() {
 	*x = RestartStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3316,7 @@ func (x *RestartStrategy) String() string {
 func (*RestartStrategy) ProtoMessage() {}
 
 func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3329,7 @@ func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartStrategy.ProtoReflect.Descriptor instead.
 func (*RestartStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RestartStrategy) GetStrategy() isRestartStrategy_Strategy {
@@ -3343,7 +3411,7 @@ type NoRestart struct {
 
 func (x *NoRestart) Reset() {
 	*x = NoRestart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +3423,7 @@ func (x *NoRestart) String() string {
 func (*NoRestart) ProtoMessage() {}
 
 func (x *NoRestart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +3436,7 @@ func (x *NoRestart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoRestart.ProtoReflect.Descriptor instead.
 func (*NoRestart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 type FixedDelay struct {
@@ -3382,7 +3450,7 @@ type FixedDelay struct {
 
 func (x *FixedDelay) Reset() {
 	*x = FixedDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3462,7 @@ func (x *FixedDelay) String() string {
 func (*FixedDelay) ProtoMessage() {}
 
 func (x *FixedDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3475,7 @@ func (x *FixedDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FixedDelay.ProtoReflect.Descriptor instead.
 func (*FixedDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FixedDelay) GetAttempts() uint32 {
@@ -3439,7 +3507,7 @@ type FailureRate struct {
 
 func (x *FailureRate) Reset() {
 	*x = FailureRate{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3451,7 +3519,7 @@ func (x *FailureRate) String() string {
 func (*FailureRate) ProtoMessage() {}
 
 func (x *FailureRate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3464,7 +3532,7 @@ func (x *FailureRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRate.ProtoReflect.Descriptor instead.
 func (*FailureRate) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FailureRate) GetMaxFailuresPerInterval() uint32 {
@@ -3505,7 +3573,7 @@ type ExponentialDelay struct {
 
 func (x *ExponentialDelay) Reset() {
 	*x = ExponentialDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3585,7 @@ func (x *ExponentialDelay) String() string {
 func (*ExponentialDelay) ProtoMessage() {}
 
 func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3598,7 @@ func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExponentialDelay.ProtoReflect.Descriptor instead.
 func (*ExponentialDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ExponentialDelay) GetInitialBackoffMs() uint64 {
@@ -3592,7 +3660,7 @@ type StateBackend struct {
 
 func (x *StateBackend) Reset() {
 	*x = StateBackend{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3604,7 +3672,7 @@ func (x *StateBackend) String() string {
 func (*StateBackend) ProtoMessage() {}
 
 func (x *StateBackend) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3617,7 +3685,7 @@ func (x *StateBackend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateBackend.ProtoReflect.Descriptor instead.
 func (*StateBackend) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StateBackend) GetName() string {
@@ -3676,7 +3744,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3688,7 +3756,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3701,7 +3769,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SubmitRequest) GetSpec() *JobSpec {
@@ -3802,7 +3870,7 @@ type RestoreFrom struct {
 
 func (x *RestoreFrom) Reset() {
 	*x = RestoreFrom{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +3882,7 @@ func (x *RestoreFrom) String() string {
 func (*RestoreFrom) ProtoMessage() {}
 
 func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +3895,7 @@ func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreFrom.ProtoReflect.Descriptor instead.
 func (*RestoreFrom) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RestoreFrom) GetPath() string {
@@ -3896,7 +3964,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3976,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +3989,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SubmitResponse) GetJobId() string {
@@ -3992,7 +4060,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4004,7 +4072,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4017,7 +4085,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -4049,7 +4117,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4061,7 +4129,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4074,7 +4142,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -4118,7 +4186,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4130,7 +4198,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4143,7 +4211,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -4177,7 +4245,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4189,7 +4257,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4202,7 +4270,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -4248,7 +4316,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4260,7 +4328,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4273,7 +4341,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 type ListResponse struct {
@@ -4285,7 +4353,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4365,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4378,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -4352,7 +4420,7 @@ type JobSummary struct {
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4364,7 +4432,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4377,7 +4445,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -4516,7 +4584,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4596,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4609,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -4566,7 +4634,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4646,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4659,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -4639,7 +4707,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4719,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4732,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -4745,7 +4813,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4757,7 +4825,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4770,7 +4838,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -4811,7 +4879,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4823,7 +4891,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4836,7 +4904,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -4855,7 +4923,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +4935,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +4948,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -4932,7 +5000,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4944,7 +5012,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4957,7 +5025,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -5103,7 +5171,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5115,7 +5183,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5128,7 +5196,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Reading) GetId() string {
@@ -5171,7 +5239,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5183,7 +5251,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5196,7 +5264,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -5228,7 +5296,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5240,7 +5308,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5253,7 +5321,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -5310,7 +5378,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5322,7 +5390,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5335,7 +5403,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -5465,7 +5533,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5477,7 +5545,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5490,7 +5558,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -5666,7 +5734,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5746,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5691,7 +5759,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -5838,7 +5906,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5850,7 +5918,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5863,7 +5931,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -5938,7 +6006,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5950,7 +6018,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5963,7 +6031,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -6084,7 +6152,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6096,7 +6164,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6109,7 +6177,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -6141,7 +6209,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6153,7 +6221,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6166,7 +6234,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StateSize) GetName() string {
@@ -6224,7 +6292,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6236,7 +6304,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6249,7 +6317,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -6330,7 +6398,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6342,7 +6410,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6355,7 +6423,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -6417,7 +6485,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6429,7 +6497,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6442,7 +6510,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Position) GetTopic() string {
@@ -6515,7 +6583,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6527,7 +6595,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6540,7 +6608,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -6575,7 +6643,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6587,7 +6655,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6600,7 +6668,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -6631,7 +6699,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6643,7 +6711,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6656,7 +6724,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -6689,7 +6757,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6701,7 +6769,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6714,7 +6782,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -6735,7 +6803,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6747,7 +6815,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6760,7 +6828,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -6787,7 +6855,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6799,7 +6867,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6812,7 +6880,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -6842,7 +6910,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6854,7 +6922,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6867,7 +6935,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -6904,7 +6972,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6916,7 +6984,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6929,7 +6997,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -6970,7 +7038,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6982,7 +7050,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6995,7 +7063,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -7045,7 +7113,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7057,7 +7125,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7070,7 +7138,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -7104,7 +7172,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7116,7 +7184,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7129,7 +7197,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -7148,7 +7216,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7160,7 +7228,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7173,7 +7241,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -7192,7 +7260,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7204,7 +7272,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7217,7 +7285,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -7240,7 +7308,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7252,7 +7320,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7265,7 +7333,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -7305,7 +7373,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7317,7 +7385,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7330,7 +7398,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -7351,7 +7419,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7363,7 +7431,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7376,7 +7444,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -7410,7 +7478,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7422,7 +7490,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7435,7 +7503,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -7463,7 +7531,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7475,7 +7543,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7488,7 +7556,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -7516,7 +7584,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7528,7 +7596,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7541,7 +7609,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -7570,7 +7638,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7582,7 +7650,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7595,7 +7663,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -7632,7 +7700,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7644,7 +7712,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7657,7 +7725,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -7721,7 +7789,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7733,7 +7801,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7746,7 +7814,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -7886,7 +7954,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7898,7 +7966,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7911,7 +7979,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -8005,7 +8073,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8017,7 +8085,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8030,7 +8098,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -8186,7 +8254,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8198,7 +8266,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8211,7 +8279,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -8314,7 +8382,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8326,7 +8394,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8339,7 +8407,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -8358,7 +8426,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8370,7 +8438,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8383,7 +8451,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -8407,7 +8475,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8419,7 +8487,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8432,7 +8500,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -8471,7 +8539,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8483,7 +8551,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8496,7 +8564,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 type RedirectSinkRequest struct {
@@ -8518,7 +8586,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8530,7 +8598,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8543,7 +8611,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -8596,7 +8664,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8608,7 +8676,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8621,7 +8689,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 type DiscardOutputRequest struct {
@@ -8640,7 +8708,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8652,7 +8720,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8665,7 +8733,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -8711,7 +8779,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +8791,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +8804,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 type ReadOutputRequest struct {
@@ -8753,7 +8821,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8765,7 +8833,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8778,7 +8846,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -8821,7 +8889,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8833,7 +8901,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8846,7 +8914,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -8886,7 +8954,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8898,7 +8966,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8911,7 +8979,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -8953,7 +9021,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8965,7 +9033,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8978,7 +9046,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -9007,7 +9075,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9019,7 +9087,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9032,7 +9100,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -9065,7 +9133,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9077,7 +9145,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9090,7 +9158,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -9116,7 +9184,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9128,7 +9196,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9141,7 +9209,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -9194,7 +9262,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9206,7 +9274,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9219,7 +9287,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -9261,7 +9329,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9273,7 +9341,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9286,7 +9354,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -9316,7 +9384,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9328,7 +9396,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9341,7 +9409,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -9388,7 +9456,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9400,7 +9468,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9413,7 +9481,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -9498,7 +9566,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9510,7 +9578,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9523,7 +9591,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -9542,7 +9610,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9554,7 +9622,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9567,7 +9635,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -9591,7 +9659,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9603,7 +9671,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9616,7 +9684,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -9657,7 +9725,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9669,7 +9737,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9682,7 +9750,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -9700,7 +9768,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9712,7 +9780,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9725,7 +9793,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -9744,7 +9812,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x06 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\x12\x1f\n" +
 	"\vstrict_time\x18\a \x01(\bR\n" +
 	"strictTime\x12%\n" +
-	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\xb2\x05\n" +
+	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\xe3\x05\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -9764,7 +9832,16 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"watermarks\x12?\n" +
 	"\n" +
 	"definition\x18F \x01(\v2\x1f.holdfast.v1.OperatorDefinitionR\n" +
-	"definition\"\xfc\x03\n" +
+	"definition\x12/\n" +
+	"\bbuilt_in\x18G \x01(\v2\x14.holdfast.v1.BuiltInR\abuiltIn\"\xa2\x01\n" +
+	"\aBuiltIn\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12D\n" +
+	"\n" +
+	"properties\x18\x02 \x03(\v2$.holdfast.v1.BuiltIn.PropertiesEntryR\n" +
+	"properties\x1a=\n" +
+	"\x0fPropertiesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfc\x03\n" +
 	"\x12OperatorDefinition\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.v1.OperatorKindR\x04kind\x127\n" +
 	"\awindows\x18\x02 \x01(\v2\x1d.holdfast.v1.WindowDefinitionR\awindows\x12@\n" +
@@ -10515,14 +10592,15 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x11RecordErrorAction\x12#\n" +
 	"\x1fRECORD_ERROR_ACTION_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18RECORD_ERROR_ACTION_SKIP\x10\x01\x12#\n" +
-	"\x1fRECORD_ERROR_ACTION_DEAD_LETTER\x10\x02*\xc9\x01\n" +
+	"\x1fRECORD_ERROR_ACTION_DEAD_LETTER\x10\x02*\xe5\x01\n" +
 	"\fOperatorKind\x12\x1d\n" +
 	"\x19OPERATOR_KIND_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OPERATOR_KIND_WINDOW\x10\x01\x12\x1d\n" +
 	"\x19OPERATOR_KIND_WINDOW_JOIN\x10\x02\x12\x1f\n" +
 	"\x1bOPERATOR_KIND_INTERVAL_JOIN\x10\x03\x12\x1c\n" +
 	"\x18OPERATOR_KIND_TABLE_JOIN\x10\x04\x12\"\n" +
-	"\x1eOPERATOR_KIND_TABLE_JOIN_AS_OF\x10\x05*\xb6\x01\n" +
+	"\x1eOPERATOR_KIND_TABLE_JOIN_AS_OF\x10\x05\x12\x1a\n" +
+	"\x16OPERATOR_KIND_BUILT_IN\x10\x06*\xb6\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PARTITIONING_FORWARD\x10\x01\x12\x15\n" +
@@ -10683,7 +10761,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 23)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 110)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 112)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -10710,304 +10788,308 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(BarrierThen)(0),                   // 22: holdfast.v1.BarrierThen
 	(*JobSpec)(nil),                    // 23: holdfast.v1.JobSpec
 	(*Operator)(nil),                   // 24: holdfast.v1.Operator
-	(*OperatorDefinition)(nil),         // 25: holdfast.v1.OperatorDefinition
-	(*WindowDefinition)(nil),           // 26: holdfast.v1.WindowDefinition
-	(*AggregateDefinition)(nil),        // 27: holdfast.v1.AggregateDefinition
-	(*OperatorTotals)(nil),             // 28: holdfast.v1.OperatorTotals
-	(*Notice)(nil),                     // 29: holdfast.v1.Notice
-	(*WatermarkStrategy)(nil),          // 30: holdfast.v1.WatermarkStrategy
-	(*Elsewhere)(nil),                  // 31: holdfast.v1.Elsewhere
-	(*OperatorInput)(nil),              // 32: holdfast.v1.OperatorInput
-	(*KeyType)(nil),                    // 33: holdfast.v1.KeyType
-	(*StateDescriptor)(nil),            // 34: holdfast.v1.StateDescriptor
-	(*MigratedType)(nil),               // 35: holdfast.v1.MigratedType
-	(*OperatorStateDescriptor)(nil),    // 36: holdfast.v1.OperatorStateDescriptor
-	(*StateTtl)(nil),                   // 37: holdfast.v1.StateTtl
-	(*SourceSpec)(nil),                 // 38: holdfast.v1.SourceSpec
-	(*SourceTraits)(nil),               // 39: holdfast.v1.SourceTraits
-	(*SinkSpec)(nil),                   // 40: holdfast.v1.SinkSpec
-	(*SinkTraits)(nil),                 // 41: holdfast.v1.SinkTraits
-	(*CheckpointConfig)(nil),           // 42: holdfast.v1.CheckpointConfig
-	(*RestartStrategy)(nil),            // 43: holdfast.v1.RestartStrategy
-	(*NoRestart)(nil),                  // 44: holdfast.v1.NoRestart
-	(*FixedDelay)(nil),                 // 45: holdfast.v1.FixedDelay
-	(*FailureRate)(nil),                // 46: holdfast.v1.FailureRate
-	(*ExponentialDelay)(nil),           // 47: holdfast.v1.ExponentialDelay
-	(*StateBackend)(nil),               // 48: holdfast.v1.StateBackend
-	(*SubmitRequest)(nil),              // 49: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 50: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 51: holdfast.v1.SubmitResponse
-	(*AttachRequest)(nil),              // 52: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 53: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 54: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 55: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 56: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 57: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 58: holdfast.v1.JobSummary
-	(*ReadHistoryRequest)(nil),         // 59: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 60: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 61: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 62: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 63: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 64: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 65: holdfast.v1.JobDescription
-	(*Reading)(nil),                    // 66: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 67: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 68: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 69: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 70: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 71: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 72: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 73: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 74: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 75: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 76: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 77: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 78: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 79: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 80: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 81: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 82: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 83: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 84: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 85: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 86: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 87: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 88: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 89: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 90: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 91: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 92: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 93: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 94: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 95: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 96: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 97: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 98: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 99: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 100: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 101: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 102: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 103: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 104: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 105: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 106: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 107: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 108: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 109: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 110: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 111: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 112: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 113: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 114: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 115: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 116: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 117: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 118: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 119: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 120: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 121: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 122: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 123: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 124: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 125: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 126: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 127: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 128: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 129: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 130: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 131: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 132: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 133: holdfast.v1.Error
-	(*Usage)(nil),                      // 134: holdfast.v1.Usage
-	(*Process)(nil),                    // 135: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 136: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 137: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 138: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 139: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 140: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 141: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 142: holdfast.v1.ReadLogsResponse
+	(*BuiltIn)(nil),                    // 25: holdfast.v1.BuiltIn
+	(*OperatorDefinition)(nil),         // 26: holdfast.v1.OperatorDefinition
+	(*WindowDefinition)(nil),           // 27: holdfast.v1.WindowDefinition
+	(*AggregateDefinition)(nil),        // 28: holdfast.v1.AggregateDefinition
+	(*OperatorTotals)(nil),             // 29: holdfast.v1.OperatorTotals
+	(*Notice)(nil),                     // 30: holdfast.v1.Notice
+	(*WatermarkStrategy)(nil),          // 31: holdfast.v1.WatermarkStrategy
+	(*Elsewhere)(nil),                  // 32: holdfast.v1.Elsewhere
+	(*OperatorInput)(nil),              // 33: holdfast.v1.OperatorInput
+	(*KeyType)(nil),                    // 34: holdfast.v1.KeyType
+	(*StateDescriptor)(nil),            // 35: holdfast.v1.StateDescriptor
+	(*MigratedType)(nil),               // 36: holdfast.v1.MigratedType
+	(*OperatorStateDescriptor)(nil),    // 37: holdfast.v1.OperatorStateDescriptor
+	(*StateTtl)(nil),                   // 38: holdfast.v1.StateTtl
+	(*SourceSpec)(nil),                 // 39: holdfast.v1.SourceSpec
+	(*SourceTraits)(nil),               // 40: holdfast.v1.SourceTraits
+	(*SinkSpec)(nil),                   // 41: holdfast.v1.SinkSpec
+	(*SinkTraits)(nil),                 // 42: holdfast.v1.SinkTraits
+	(*CheckpointConfig)(nil),           // 43: holdfast.v1.CheckpointConfig
+	(*RestartStrategy)(nil),            // 44: holdfast.v1.RestartStrategy
+	(*NoRestart)(nil),                  // 45: holdfast.v1.NoRestart
+	(*FixedDelay)(nil),                 // 46: holdfast.v1.FixedDelay
+	(*FailureRate)(nil),                // 47: holdfast.v1.FailureRate
+	(*ExponentialDelay)(nil),           // 48: holdfast.v1.ExponentialDelay
+	(*StateBackend)(nil),               // 49: holdfast.v1.StateBackend
+	(*SubmitRequest)(nil),              // 50: holdfast.v1.SubmitRequest
+	(*RestoreFrom)(nil),                // 51: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 52: holdfast.v1.SubmitResponse
+	(*AttachRequest)(nil),              // 53: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 54: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 55: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 56: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 57: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 58: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 59: holdfast.v1.JobSummary
+	(*ReadHistoryRequest)(nil),         // 60: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 61: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 62: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 63: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 64: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 65: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 66: holdfast.v1.JobDescription
+	(*Reading)(nil),                    // 67: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 68: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 69: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 70: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 71: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 72: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 73: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 74: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 75: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 76: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 77: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 78: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 79: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 80: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 81: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 82: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 83: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 84: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 85: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 86: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 87: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 88: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 89: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 90: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 91: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 92: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 93: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 94: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 95: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 96: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 97: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 98: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 99: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 100: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 101: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 102: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 103: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 104: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 105: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 106: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 107: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 108: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 109: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 110: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 111: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 112: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 113: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 114: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 115: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 116: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 117: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 118: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 119: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 120: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 121: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 122: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 123: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 124: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 125: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 126: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 127: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 128: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 129: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 130: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 131: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 132: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 133: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 134: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 135: holdfast.v1.Error
+	(*Usage)(nil),                      // 136: holdfast.v1.Usage
+	(*Process)(nil),                    // 137: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 138: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 139: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 140: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 141: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 142: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 143: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 144: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	24,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
-	42,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
-	43,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
-	48,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
+	43,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
+	44,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
+	49,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
 	0,   // 4: holdfast.v1.JobSpec.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	32,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
-	34,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
-	38,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
-	36,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	40,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
-	31,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
-	30,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
-	25,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
-	1,   // 13: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
-	26,  // 14: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
-	27,  // 15: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
-	29,  // 16: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
-	2,   // 17: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
-	4,   // 18: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
-	37,  // 19: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
-	35,  // 20: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	3,   // 21: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
-	35,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	5,   // 23: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
-	6,   // 24: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	128, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
-	39,  // 26: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
-	7,   // 27: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	129, // 28: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
-	41,  // 29: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
-	10,  // 30: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
-	8,   // 31: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
-	9,   // 32: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
-	44,  // 33: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
-	45,  // 34: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
-	47,  // 35: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
-	46,  // 36: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	130, // 37: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
-	23,  // 38: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	50,  // 39: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
-	14,  // 40: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
-	13,  // 41: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	23,  // 42: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	53,  // 43: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	31,  // 44: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	34,  // 45: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	55,  // 46: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	24,  // 47: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 48: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	58,  // 49: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	11,  // 50: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	61,  // 51: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	62,  // 52: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	11,  // 53: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	15,  // 54: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	76,  // 55: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	65,  // 56: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	58,  // 57: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	23,  // 58: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	71,  // 59: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	133, // 60: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	76,  // 61: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	77,  // 62: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	70,  // 63: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	69,  // 64: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	68,  // 65: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	28,  // 66: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	33,  // 67: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	134, // 68: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	135, // 69: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	66,  // 70: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	67,  // 71: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	16,  // 72: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	133, // 73: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	133, // 74: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	41,  // 75: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	12,  // 76: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	78,  // 77: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	75,  // 78: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	73,  // 79: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	72,  // 80: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	74,  // 81: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	28,  // 82: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	136, // 83: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	133, // 84: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	17,  // 85: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 86: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 87: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	18,  // 88: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	100, // 89: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	133, // 90: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	100, // 91: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	77,  // 92: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	98,  // 93: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	100, // 94: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	97,  // 95: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	99,  // 96: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	99,  // 97: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	99,  // 98: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	19,  // 99: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	20,  // 100: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	102, // 101: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	133, // 102: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	21,  // 103: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	22,  // 104: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	133, // 105: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	78,  // 106: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	103, // 107: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	101, // 108: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	33,  // 109: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	28,  // 110: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	65,  // 111: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	131, // 112: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	132, // 113: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	122, // 114: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	121, // 115: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	123, // 116: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	78,  // 117: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	125, // 118: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	49,  // 119: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	52,  // 120: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	56,  // 121: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	63,  // 122: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	59,  // 123: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	79,  // 124: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	81,  // 125: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	87,  // 126: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	85,  // 127: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	89,  // 128: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	83,  // 129: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	91,  // 130: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	93,  // 131: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	95,  // 132: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	104, // 133: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	137, // 134: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	138, // 135: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	139, // 136: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	106, // 137: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	108, // 138: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	110, // 139: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	112, // 140: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	114, // 141: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	116, // 142: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	118, // 143: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	119, // 144: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	126, // 145: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	51,  // 146: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	54,  // 147: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	57,  // 148: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	64,  // 149: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	60,  // 150: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	80,  // 151: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	82,  // 152: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	88,  // 153: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	86,  // 154: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	90,  // 155: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	84,  // 156: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	92,  // 157: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	94,  // 158: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	96,  // 159: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	105, // 160: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	140, // 161: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	141, // 162: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	142, // 163: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	107, // 164: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	109, // 165: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	111, // 166: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	113, // 167: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	115, // 168: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	117, // 169: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	124, // 170: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	120, // 171: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	127, // 172: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	146, // [146:173] is the sub-list for method output_type
-	119, // [119:146] is the sub-list for method input_type
-	119, // [119:119] is the sub-list for extension type_name
-	119, // [119:119] is the sub-list for extension extendee
-	0,   // [0:119] is the sub-list for field type_name
+	33,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
+	35,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
+	39,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
+	37,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	41,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
+	32,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
+	31,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
+	26,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
+	25,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
+	129, // 14: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	1,   // 15: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
+	27,  // 16: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
+	28,  // 17: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
+	30,  // 18: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
+	2,   // 19: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
+	4,   // 20: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
+	38,  // 21: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
+	36,  // 22: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	3,   // 23: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
+	36,  // 24: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	5,   // 25: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
+	6,   // 26: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
+	130, // 27: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	40,  // 28: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
+	7,   // 29: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	131, // 30: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	42,  // 31: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
+	10,  // 32: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
+	8,   // 33: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
+	9,   // 34: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
+	45,  // 35: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
+	46,  // 36: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
+	48,  // 37: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
+	47,  // 38: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
+	132, // 39: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	23,  // 40: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
+	51,  // 41: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	14,  // 42: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
+	13,  // 43: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
+	23,  // 44: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	54,  // 45: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	32,  // 46: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	35,  // 47: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	56,  // 48: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	24,  // 49: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 50: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	59,  // 51: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	11,  // 52: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	62,  // 53: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	63,  // 54: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	11,  // 55: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	15,  // 56: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	77,  // 57: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	66,  // 58: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	59,  // 59: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	23,  // 60: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	72,  // 61: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	135, // 62: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	77,  // 63: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	78,  // 64: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	71,  // 65: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	70,  // 66: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	69,  // 67: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	29,  // 68: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	34,  // 69: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	136, // 70: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	137, // 71: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	67,  // 72: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	68,  // 73: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	16,  // 74: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	135, // 75: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	135, // 76: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	42,  // 77: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	12,  // 78: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	79,  // 79: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	76,  // 80: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	74,  // 81: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	73,  // 82: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	75,  // 83: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	29,  // 84: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	138, // 85: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	135, // 86: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	17,  // 87: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 88: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 89: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	18,  // 90: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	101, // 91: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	135, // 92: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	101, // 93: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	78,  // 94: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	99,  // 95: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	101, // 96: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	98,  // 97: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	100, // 98: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	100, // 99: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	100, // 100: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	19,  // 101: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	20,  // 102: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	103, // 103: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	135, // 104: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	21,  // 105: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	22,  // 106: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	135, // 107: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	79,  // 108: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	104, // 109: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	102, // 110: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	34,  // 111: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	29,  // 112: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	66,  // 113: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	133, // 114: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	134, // 115: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	123, // 116: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	122, // 117: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	124, // 118: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	79,  // 119: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	126, // 120: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	50,  // 121: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	53,  // 122: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	57,  // 123: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	64,  // 124: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	60,  // 125: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	80,  // 126: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	82,  // 127: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	88,  // 128: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	86,  // 129: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	90,  // 130: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	84,  // 131: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	92,  // 132: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	94,  // 133: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	96,  // 134: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	105, // 135: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	139, // 136: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	140, // 137: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	141, // 138: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	107, // 139: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	109, // 140: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	111, // 141: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	113, // 142: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	115, // 143: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	117, // 144: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	119, // 145: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	120, // 146: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	127, // 147: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	52,  // 148: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	55,  // 149: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	58,  // 150: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	65,  // 151: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	61,  // 152: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	81,  // 153: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	83,  // 154: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	89,  // 155: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	87,  // 156: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	91,  // 157: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	85,  // 158: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	93,  // 159: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	95,  // 160: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	97,  // 161: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	106, // 162: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	142, // 163: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	143, // 164: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	144, // 165: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	108, // 166: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	110, // 167: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	112, // 168: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	114, // 169: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	116, // 170: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	118, // 171: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	125, // 172: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	121, // 173: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	128, // 174: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	148, // [148:175] is the sub-list for method output_type
+	121, // [121:148] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -11018,19 +11100,19 @@ func file_holdfast_v1_job_proto_init() {
 	file_holdfast_v1_error_proto_init()
 	file_holdfast_v1_probe_proto_init()
 	file_holdfast_v1_quota_proto_init()
-	file_holdfast_v1_job_proto_msgTypes[20].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[21].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),
 		(*RestartStrategy_FixedDelay)(nil),
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[35].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[38].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[50].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[55].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[80].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[90].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[99].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[39].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[56].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[81].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[91].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[100].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -11042,7 +11124,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      23,
-			NumMessages:   110,
+			NumMessages:   112,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

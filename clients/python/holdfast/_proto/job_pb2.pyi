@@ -24,6 +24,7 @@ class OperatorKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     OPERATOR_KIND_INTERVAL_JOIN: _ClassVar[OperatorKind]
     OPERATOR_KIND_TABLE_JOIN: _ClassVar[OperatorKind]
     OPERATOR_KIND_TABLE_JOIN_AS_OF: _ClassVar[OperatorKind]
+    OPERATOR_KIND_BUILT_IN: _ClassVar[OperatorKind]
 
 class Partitioning(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -190,6 +191,7 @@ OPERATOR_KIND_WINDOW_JOIN: OperatorKind
 OPERATOR_KIND_INTERVAL_JOIN: OperatorKind
 OPERATOR_KIND_TABLE_JOIN: OperatorKind
 OPERATOR_KIND_TABLE_JOIN_AS_OF: OperatorKind
+OPERATOR_KIND_BUILT_IN: OperatorKind
 PARTITIONING_UNSPECIFIED: Partitioning
 PARTITIONING_FORWARD: Partitioning
 PARTITIONING_HASH: Partitioning
@@ -306,7 +308,7 @@ class JobSpec(_message.Message):
     def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ...) -> None: ...
 
 class Operator(_message.Message):
-    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition")
+    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in")
     UID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     PARALLELISM_FIELD_NUMBER: _ClassVar[int]
@@ -322,6 +324,7 @@ class Operator(_message.Message):
     NEW_CHAIN_FIELD_NUMBER: _ClassVar[int]
     WATERMARKS_FIELD_NUMBER: _ClassVar[int]
     DEFINITION_FIELD_NUMBER: _ClassVar[int]
+    BUILT_IN_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     parallelism: int
@@ -337,7 +340,23 @@ class Operator(_message.Message):
     new_chain: bool
     watermarks: WatermarkStrategy
     definition: OperatorDefinition
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ...) -> None: ...
+    built_in: BuiltIn
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ...) -> None: ...
+
+class BuiltIn(_message.Message):
+    __slots__ = ("name", "properties")
+    class PropertiesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    PROPERTIES_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    properties: _containers.ScalarMap[str, str]
+    def __init__(self, name: _Optional[str] = ..., properties: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class OperatorDefinition(_message.Message):
     __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms")

@@ -311,7 +311,7 @@ class SubmittedJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., slots: _Optional[int] = ...) -> None: ...
 
 class Step(_message.Message):
-    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink", "final")
+    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink", "final", "built_in")
     UID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     INPUTS_FIELD_NUMBER: _ClassVar[int]
@@ -330,6 +330,7 @@ class Step(_message.Message):
     PROGRAM_SOURCE_FIELD_NUMBER: _ClassVar[int]
     CONNECTOR_SINK_FIELD_NUMBER: _ClassVar[int]
     FINAL_FIELD_NUMBER: _ClassVar[int]
+    BUILT_IN_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     inputs: _containers.RepeatedCompositeFieldContainer[Input]
@@ -348,7 +349,29 @@ class Step(_message.Message):
     program_source: ProgramSource
     connector_sink: ConnectorSink
     final: Final
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ..., final: _Optional[_Union[Final, _Mapping]] = ...) -> None: ...
+    built_in: BuiltIn
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ..., final: _Optional[_Union[Final, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ...) -> None: ...
+
+class BuiltIn(_message.Message):
+    __slots__ = ("name", "properties", "assigner", "allowed_lateness_ms", "early_results_ms")
+    class PropertiesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    PROPERTIES_FIELD_NUMBER: _ClassVar[int]
+    ASSIGNER_FIELD_NUMBER: _ClassVar[int]
+    ALLOWED_LATENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    EARLY_RESULTS_MS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    properties: _containers.ScalarMap[str, str]
+    assigner: WindowAssigner
+    allowed_lateness_ms: int
+    early_results_ms: int
+    def __init__(self, name: _Optional[str] = ..., properties: _Optional[_Mapping[str, str]] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., allowed_lateness_ms: _Optional[int] = ..., early_results_ms: _Optional[int] = ...) -> None: ...
 
 class Final(_message.Message):
     __slots__ = ("longest_wait_ms",)

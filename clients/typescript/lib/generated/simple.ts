@@ -206,6 +206,20 @@ export interface Step {
   programSource?: ProgramSource | undefined;
   connectorSink?: ConnectorSink | undefined;
   final?: Final | undefined;
+  builtIn?: BuiltIn | undefined;
+}
+
+export interface BuiltIn {
+  name: string;
+  properties: { [key: string]: string };
+  assigner: WindowAssigner | undefined;
+  allowedLatenessMs: bigint;
+  earlyResultsMs: bigint;
+}
+
+export interface BuiltIn_PropertiesEntry {
+  key: string;
+  value: string;
 }
 
 export interface Final {
@@ -2174,6 +2188,7 @@ function createBaseStep(): Step {
     programSource: undefined,
     connectorSink: undefined,
     final: undefined,
+    builtIn: undefined,
   };
 }
 
@@ -2232,6 +2247,9 @@ export const Step: MessageFns<Step> = {
     }
     if (message.final !== undefined) {
       Final.encode(message.final, writer.uint32(162).fork()).join();
+    }
+    if (message.builtIn !== undefined) {
+      BuiltIn.encode(message.builtIn, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -2393,6 +2411,14 @@ export const Step: MessageFns<Step> = {
             message.final = Final.decode(reader, reader.uint32());
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.builtIn = BuiltIn.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2448,6 +2474,202 @@ export const Step: MessageFns<Step> = {
       ? ConnectorSink.fromPartial(object.connectorSink)
       : undefined;
     message.final = (object.final !== undefined && object.final !== null) ? Final.fromPartial(object.final) : undefined;
+    message.builtIn = (object.builtIn !== undefined && object.builtIn !== null)
+      ? BuiltIn.fromPartial(object.builtIn)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBuiltIn(): BuiltIn {
+  return { name: "", properties: {}, assigner: undefined, allowedLatenessMs: 0n, earlyResultsMs: 0n };
+}
+
+export const BuiltIn: MessageFns<BuiltIn> = {
+  encode(message: BuiltIn, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    globalThis.Object.entries(message.properties).forEach(([key, value]: [string, string]) => {
+      BuiltIn_PropertiesEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    if (message.assigner !== undefined) {
+      WindowAssigner.encode(message.assigner, writer.uint32(26).fork()).join();
+    }
+    if (message.allowedLatenessMs !== 0n) {
+      if (BigInt.asUintN(64, message.allowedLatenessMs) !== message.allowedLatenessMs) {
+        throw new globalThis.Error("value provided for field message.allowedLatenessMs of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.allowedLatenessMs);
+    }
+    if (message.earlyResultsMs !== 0n) {
+      if (BigInt.asUintN(64, message.earlyResultsMs) !== message.earlyResultsMs) {
+        throw new globalThis.Error("value provided for field message.earlyResultsMs of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.earlyResultsMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BuiltIn {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBuiltIn();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            const entry2 = BuiltIn_PropertiesEntry.decode(reader, reader.uint32());
+            if (entry2.value !== undefined) {
+              message.properties[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.assigner = WindowAssigner.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.allowedLatenessMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.earlyResultsMs = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<BuiltIn>): BuiltIn {
+    return BuiltIn.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BuiltIn>): BuiltIn {
+    const message = createBaseBuiltIn();
+    message.name = object.name ?? "";
+    message.properties = (globalThis.Object.entries(object.properties ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.assigner = (object.assigner !== undefined && object.assigner !== null)
+      ? WindowAssigner.fromPartial(object.assigner)
+      : undefined;
+    message.allowedLatenessMs = (object.allowedLatenessMs !== undefined && object.allowedLatenessMs !== null)
+      ? BigInt(object.allowedLatenessMs)
+      : 0n;
+    message.earlyResultsMs = (object.earlyResultsMs !== undefined && object.earlyResultsMs !== null)
+      ? BigInt(object.earlyResultsMs)
+      : 0n;
+    return message;
+  },
+};
+
+function createBaseBuiltIn_PropertiesEntry(): BuiltIn_PropertiesEntry {
+  return { key: "", value: "" };
+}
+
+export const BuiltIn_PropertiesEntry: MessageFns<BuiltIn_PropertiesEntry> = {
+  encode(message: BuiltIn_PropertiesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BuiltIn_PropertiesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBuiltIn_PropertiesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<BuiltIn_PropertiesEntry>): BuiltIn_PropertiesEntry {
+    return BuiltIn_PropertiesEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BuiltIn_PropertiesEntry>): BuiltIn_PropertiesEntry {
+    const message = createBaseBuiltIn_PropertiesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };

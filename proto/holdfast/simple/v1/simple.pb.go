@@ -1452,7 +1452,7 @@ type Plan struct {
 	// Set if the job belongs to another program. The steps are then functions without inputs, which implement that job's
 	// Elsewhere operators (S17).
 	Attach bool `protobuf:"varint,11,opt,name=attach,proto3" json:"attach,omitempty"`
-	// The program has submitted the job itself. The steps are its sources (S18).
+	// The program has submitted the job itself. The steps are its sources (S18) and its built-in operators (S32).
 	Submitted *SubmittedJob `protobuf:"bytes,12,opt,name=submitted,proto3" json:"submitted,omitempty"`
 	// In place of dead_letters: a sink that gets a row for each record that fails (S26).
 	DeadLetterRows *ConnectorSink `protobuf:"bytes,13,opt,name=dead_letter_rows,json=deadLetterRows,proto3" json:"dead_letter_rows,omitempty"`
@@ -1620,7 +1620,7 @@ func (x *Plan) GetWithdrawals() bool {
 type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// How many subtasks of the sources the stream offers to run.
+	// How many subtasks of the steps the stream offers to run.
 	Slots         uint32 `protobuf:"varint,2,opt,name=slots,proto3" json:"slots,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1700,6 +1700,7 @@ type Step struct {
 	//	*Step_ProgramSource
 	//	*Step_ConnectorSink
 	//	*Step_Final
+	//	*Step_BuiltIn
 	Kind          isStep_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1890,6 +1891,15 @@ func (x *Step) GetFinal() *Final {
 	return nil
 }
 
+func (x *Step) GetBuiltIn() *BuiltIn {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_BuiltIn); ok {
+			return x.BuiltIn
+		}
+	}
+	return nil
+}
+
 type isStep_Kind interface {
 	isStep_Kind()
 }
@@ -1938,6 +1948,10 @@ type Step_Final struct {
 	Final *Final `protobuf:"bytes,20,opt,name=final,proto3,oneof"`
 }
 
+type Step_BuiltIn struct {
+	BuiltIn *BuiltIn `protobuf:"bytes,21,opt,name=built_in,json=builtIn,proto3,oneof"`
+}
+
 func (*Step_KafkaSource) isStep_Kind() {}
 
 func (*Step_GivenSource) isStep_Kind() {}
@@ -1960,6 +1974,89 @@ func (*Step_ConnectorSink) isStep_Kind() {}
 
 func (*Step_Final) isStep_Kind() {}
 
+func (*Step_BuiltIn) isStep_Kind() {}
+
+// BuiltIn is an operator that the nodes know by its name (S32). It takes one keyed argument. Each value that it takes or emits is a list:
+// a value of the program, followed by the fields that the operator defines.
+type BuiltIn struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// distinct or top.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The operator's properties, which the node validates.
+	Properties map[string]string `protobuf:"bytes,2,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Set for an operator on windows. The next two fields are as in Window.
+	Assigner          *WindowAssigner `protobuf:"bytes,3,opt,name=assigner,proto3" json:"assigner,omitempty"`
+	AllowedLatenessMs uint64          `protobuf:"varint,4,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
+	EarlyResultsMs    uint64          `protobuf:"varint,5,opt,name=early_results_ms,json=earlyResultsMs,proto3" json:"early_results_ms,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *BuiltIn) Reset() {
+	*x = BuiltIn{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BuiltIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BuiltIn) ProtoMessage() {}
+
+func (x *BuiltIn) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BuiltIn.ProtoReflect.Descriptor instead.
+func (*BuiltIn) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *BuiltIn) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *BuiltIn) GetProperties() map[string]string {
+	if x != nil {
+		return x.Properties
+	}
+	return nil
+}
+
+func (x *BuiltIn) GetAssigner() *WindowAssigner {
+	if x != nil {
+		return x.Assigner
+	}
+	return nil
+}
+
+func (x *BuiltIn) GetAllowedLatenessMs() uint64 {
+	if x != nil {
+		return x.AllowedLatenessMs
+	}
+	return 0
+}
+
+func (x *BuiltIn) GetEarlyResultsMs() uint64 {
+	if x != nil {
+		return x.EarlyResultsMs
+	}
+	return 0
+}
+
 // Final holds provisional records, and emits each record once, when it can no longer be withdrawn (S31). It takes one argument without keys.
 type Final struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1971,7 +2068,7 @@ type Final struct {
 
 func (x *Final) Reset() {
 	*x = Final{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2080,7 @@ func (x *Final) String() string {
 func (*Final) ProtoMessage() {}
 
 func (x *Final) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2093,7 @@ func (x *Final) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Final.ProtoReflect.Descriptor instead.
 func (*Final) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Final) GetLongestWaitMs() uint64 {
@@ -2026,7 +2123,7 @@ type RecordErrors struct {
 
 func (x *RecordErrors) Reset() {
 	*x = RecordErrors{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2038,7 +2135,7 @@ func (x *RecordErrors) String() string {
 func (*RecordErrors) ProtoMessage() {}
 
 func (x *RecordErrors) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2051,7 +2148,7 @@ func (x *RecordErrors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordErrors.ProtoReflect.Descriptor instead.
 func (*RecordErrors) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RecordErrors) GetAction() string {
@@ -2121,7 +2218,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2133,7 +2230,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2146,7 +2243,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Input) GetStep() uint32 {
@@ -2209,7 +2306,7 @@ type KafkaSource struct {
 
 func (x *KafkaSource) Reset() {
 	*x = KafkaSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2221,7 +2318,7 @@ func (x *KafkaSource) String() string {
 func (*KafkaSource) ProtoMessage() {}
 
 func (x *KafkaSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2234,7 +2331,7 @@ func (x *KafkaSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSource.ProtoReflect.Descriptor instead.
 func (*KafkaSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *KafkaSource) GetTopics() []string {
@@ -2324,7 +2421,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2336,7 +2433,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2349,7 +2446,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Offsets) GetMode() string {
@@ -2392,7 +2489,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2501,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2514,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -2453,7 +2550,7 @@ type GivenSource struct {
 
 func (x *GivenSource) Reset() {
 	*x = GivenSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2562,7 @@ func (x *GivenSource) String() string {
 func (*GivenSource) ProtoMessage() {}
 
 func (x *GivenSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +2575,7 @@ func (x *GivenSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenSource.ProtoReflect.Descriptor instead.
 func (*GivenSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GivenSource) GetRecords() *Records {
@@ -2519,7 +2616,7 @@ type ConnectorSource struct {
 
 func (x *ConnectorSource) Reset() {
 	*x = ConnectorSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2628,7 @@ func (x *ConnectorSource) String() string {
 func (*ConnectorSource) ProtoMessage() {}
 
 func (x *ConnectorSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2641,7 @@ func (x *ConnectorSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectorSource.ProtoReflect.Descriptor instead.
 func (*ConnectorSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ConnectorSource) GetConnector() string {
@@ -2610,7 +2707,7 @@ type ProgramSource struct {
 
 func (x *ProgramSource) Reset() {
 	*x = ProgramSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2719,7 @@ func (x *ProgramSource) String() string {
 func (*ProgramSource) ProtoMessage() {}
 
 func (x *ProgramSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2732,7 @@ func (x *ProgramSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramSource.ProtoReflect.Descriptor instead.
 func (*ProgramSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ProgramSource) GetDiscoveryIntervalMs() uint64 {
@@ -2678,7 +2775,7 @@ type Watermarks struct {
 
 func (x *Watermarks) Reset() {
 	*x = Watermarks{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2787,7 @@ func (x *Watermarks) String() string {
 func (*Watermarks) ProtoMessage() {}
 
 func (x *Watermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2800,7 @@ func (x *Watermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermarks.ProtoReflect.Descriptor instead.
 func (*Watermarks) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Watermarks) GetOutOfOrdernessMs() uint64 {
@@ -2782,7 +2879,7 @@ type Function struct {
 
 func (x *Function) Reset() {
 	*x = Function{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2794,7 +2891,7 @@ func (x *Function) String() string {
 func (*Function) ProtoMessage() {}
 
 func (x *Function) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2807,7 +2904,7 @@ func (x *Function) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Function.ProtoReflect.Descriptor instead.
 func (*Function) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Function) GetStates() []*State {
@@ -2929,7 +3026,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2941,7 +3038,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2954,7 +3051,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *State) GetName() string {
@@ -3046,7 +3143,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3058,7 +3155,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3071,7 +3168,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Window) GetAssigner() *WindowAssigner {
@@ -3162,7 +3259,7 @@ type WindowAssigner struct {
 
 func (x *WindowAssigner) Reset() {
 	*x = WindowAssigner{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3174,7 +3271,7 @@ func (x *WindowAssigner) String() string {
 func (*WindowAssigner) ProtoMessage() {}
 
 func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3187,7 +3284,7 @@ func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowAssigner.ProtoReflect.Descriptor instead.
 func (*WindowAssigner) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WindowAssigner) GetSizeMs() uint64 {
@@ -3275,7 +3372,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3384,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3397,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Join) GetKind() JoinKind {
@@ -3372,7 +3469,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3384,7 +3481,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3397,7 +3494,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -3443,7 +3540,7 @@ type KafkaSink struct {
 
 func (x *KafkaSink) Reset() {
 	*x = KafkaSink{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3455,7 +3552,7 @@ func (x *KafkaSink) String() string {
 func (*KafkaSink) ProtoMessage() {}
 
 func (x *KafkaSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3468,7 +3565,7 @@ func (x *KafkaSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSink.ProtoReflect.Descriptor instead.
 func (*KafkaSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KafkaSink) GetTopics() []string {
@@ -3507,7 +3604,7 @@ type ConnectorSink struct {
 
 func (x *ConnectorSink) Reset() {
 	*x = ConnectorSink{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3616,7 @@ func (x *ConnectorSink) String() string {
 func (*ConnectorSink) ProtoMessage() {}
 
 func (x *ConnectorSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3629,7 @@ func (x *ConnectorSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectorSink.ProtoReflect.Descriptor instead.
 func (*ConnectorSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ConnectorSink) GetConnector() string {
@@ -3569,7 +3666,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3581,7 +3678,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3594,7 +3691,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Column) GetData() []byte {
@@ -3640,7 +3737,7 @@ type Records struct {
 
 func (x *Records) Reset() {
 	*x = Records{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3652,7 +3749,7 @@ func (x *Records) String() string {
 func (*Records) ProtoMessage() {}
 
 func (x *Records) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3665,7 +3762,7 @@ func (x *Records) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Records.ProtoReflect.Descriptor instead.
 func (*Records) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Records) GetCount() uint32 {
@@ -3799,7 +3896,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3811,7 +3908,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3824,7 +3921,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3974,7 +4071,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4083,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4096,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Poll) GetSplit() string {
@@ -4039,7 +4136,7 @@ type Polled struct {
 
 func (x *Polled) Reset() {
 	*x = Polled{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4051,7 +4148,7 @@ func (x *Polled) String() string {
 func (*Polled) ProtoMessage() {}
 
 func (x *Polled) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4064,7 +4161,7 @@ func (x *Polled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Polled.ProtoReflect.Descriptor instead.
 func (*Polled) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Polled) GetCursor() []byte {
@@ -4102,7 +4199,7 @@ type Read struct {
 
 func (x *Read) Reset() {
 	*x = Read{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4211,7 @@ func (x *Read) String() string {
 func (*Read) ProtoMessage() {}
 
 func (x *Read) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4224,7 @@ func (x *Read) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Read.ProtoReflect.Descriptor instead.
 func (*Read) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Read) GetState() uint32 {
@@ -4168,7 +4265,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4180,7 +4277,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4193,7 +4290,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Found) GetInstance() uint32 {
@@ -4249,7 +4346,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4261,7 +4358,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4274,7 +4371,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Open) GetJobName() string {
@@ -4371,7 +4468,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4383,7 +4480,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4396,7 +4493,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Answer) GetId() uint64 {
@@ -4499,7 +4596,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4511,7 +4608,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[42]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4524,7 +4621,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Output) GetOutput() uint32 {
@@ -4566,7 +4663,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4675,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[43]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4688,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Changes) GetState() uint32 {
@@ -4645,7 +4742,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4657,7 +4754,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[44]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +4767,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Timers) GetKeyIndexes() []uint32 {
@@ -4720,7 +4817,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[45]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +4829,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[45]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +4842,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Failure) GetRecord() uint32 {
@@ -4806,7 +4903,7 @@ type DeliverRequest struct {
 
 func (x *DeliverRequest) Reset() {
 	*x = DeliverRequest{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[46]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4818,7 +4915,7 @@ func (x *DeliverRequest) String() string {
 func (*DeliverRequest) ProtoMessage() {}
 
 func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[46]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4831,7 +4928,7 @@ func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliverRequest.ProtoReflect.Descriptor instead.
 func (*DeliverRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DeliverRequest) GetJob() string {
@@ -4873,7 +4970,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[47]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4885,7 +4982,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[47]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4898,7 +4995,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Rejection) GetIndex() uint32 {
@@ -4932,7 +5029,7 @@ type DeliverResponse struct {
 
 func (x *DeliverResponse) Reset() {
 	*x = DeliverResponse{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[48]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4944,7 +5041,7 @@ func (x *DeliverResponse) String() string {
 func (*DeliverResponse) ProtoMessage() {}
 
 func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[48]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4957,7 +5054,7 @@ func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliverResponse.ProtoReflect.Descriptor instead.
 func (*DeliverResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DeliverResponse) GetSink() string {
@@ -5014,7 +5111,7 @@ type QueryRequest struct {
 
 func (x *QueryRequest) Reset() {
 	*x = QueryRequest{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[49]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5026,7 +5123,7 @@ func (x *QueryRequest) String() string {
 func (*QueryRequest) ProtoMessage() {}
 
 func (x *QueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[49]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5039,7 +5136,7 @@ func (x *QueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryRequest.ProtoReflect.Descriptor instead.
 func (*QueryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *QueryRequest) GetJob() string {
@@ -5119,7 +5216,7 @@ type QueryResponse struct {
 
 func (x *QueryResponse) Reset() {
 	*x = QueryResponse{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[50]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5131,7 +5228,7 @@ func (x *QueryResponse) String() string {
 func (*QueryResponse) ProtoMessage() {}
 
 func (x *QueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[50]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5144,7 +5241,7 @@ func (x *QueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResponse.ProtoReflect.Descriptor instead.
 func (*QueryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *QueryResponse) GetEntries() []*QueryEntry {
@@ -5180,7 +5277,7 @@ type QueryEntry struct {
 
 func (x *QueryEntry) Reset() {
 	*x = QueryEntry{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[51]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5192,7 +5289,7 @@ func (x *QueryEntry) String() string {
 func (*QueryEntry) ProtoMessage() {}
 
 func (x *QueryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[51]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5205,7 +5302,7 @@ func (x *QueryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryEntry.ProtoReflect.Descriptor instead.
 func (*QueryEntry) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *QueryEntry) GetKey() []byte {
@@ -5318,7 +5415,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
 	"\fSubmittedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xd6\a\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\x90\b\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
@@ -5339,8 +5436,20 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x10connector_source\x18\x11 \x01(\v2#.holdfast.simple.v1.ConnectorSourceH\x00R\x0fconnectorSource\x12J\n" +
 	"\x0eprogram_source\x18\x12 \x01(\v2!.holdfast.simple.v1.ProgramSourceH\x00R\rprogramSource\x12J\n" +
 	"\x0econnector_sink\x18\x13 \x01(\v2!.holdfast.simple.v1.ConnectorSinkH\x00R\rconnectorSink\x121\n" +
-	"\x05final\x18\x14 \x01(\v2\x19.holdfast.simple.v1.FinalH\x00R\x05finalB\x06\n" +
-	"\x04kind\"/\n" +
+	"\x05final\x18\x14 \x01(\v2\x19.holdfast.simple.v1.FinalH\x00R\x05final\x128\n" +
+	"\bbuilt_in\x18\x15 \x01(\v2\x1b.holdfast.simple.v1.BuiltInH\x00R\abuiltInB\x06\n" +
+	"\x04kind\"\xc3\x02\n" +
+	"\aBuiltIn\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12K\n" +
+	"\n" +
+	"properties\x18\x02 \x03(\v2+.holdfast.simple.v1.BuiltIn.PropertiesEntryR\n" +
+	"properties\x12>\n" +
+	"\bassigner\x18\x03 \x01(\v2\".holdfast.simple.v1.WindowAssignerR\bassigner\x12.\n" +
+	"\x13allowed_lateness_ms\x18\x04 \x01(\x04R\x11allowedLatenessMs\x12(\n" +
+	"\x10early_results_ms\x18\x05 \x01(\x04R\x0eearlyResultsMs\x1a=\n" +
+	"\x0fPropertiesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"/\n" +
 	"\x05Final\x12&\n" +
 	"\x0flongest_wait_ms\x18\x01 \x01(\x04R\rlongestWaitMs\"\xd4\x02\n" +
 	"\fRecordErrors\x12\x16\n" +
@@ -5746,7 +5855,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -5770,155 +5879,160 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*Plan)(nil),            // 19: holdfast.simple.v1.Plan
 	(*SubmittedJob)(nil),    // 20: holdfast.simple.v1.SubmittedJob
 	(*Step)(nil),            // 21: holdfast.simple.v1.Step
-	(*Final)(nil),           // 22: holdfast.simple.v1.Final
-	(*RecordErrors)(nil),    // 23: holdfast.simple.v1.RecordErrors
-	(*Input)(nil),           // 24: holdfast.simple.v1.Input
-	(*KafkaSource)(nil),     // 25: holdfast.simple.v1.KafkaSource
-	(*Offsets)(nil),         // 26: holdfast.simple.v1.Offsets
-	(*PartitionOffset)(nil), // 27: holdfast.simple.v1.PartitionOffset
-	(*GivenSource)(nil),     // 28: holdfast.simple.v1.GivenSource
-	(*ConnectorSource)(nil), // 29: holdfast.simple.v1.ConnectorSource
-	(*ProgramSource)(nil),   // 30: holdfast.simple.v1.ProgramSource
-	(*Watermarks)(nil),      // 31: holdfast.simple.v1.Watermarks
-	(*Function)(nil),        // 32: holdfast.simple.v1.Function
-	(*State)(nil),           // 33: holdfast.simple.v1.State
-	(*Window)(nil),          // 34: holdfast.simple.v1.Window
-	(*WindowAssigner)(nil),  // 35: holdfast.simple.v1.WindowAssigner
-	(*Join)(nil),            // 36: holdfast.simple.v1.Join
-	(*Elsewhere)(nil),       // 37: holdfast.simple.v1.Elsewhere
-	(*KafkaSink)(nil),       // 38: holdfast.simple.v1.KafkaSink
-	(*ConnectorSink)(nil),   // 39: holdfast.simple.v1.ConnectorSink
-	(*Column)(nil),          // 40: holdfast.simple.v1.Column
-	(*Records)(nil),         // 41: holdfast.simple.v1.Records
-	(*Call)(nil),            // 42: holdfast.simple.v1.Call
-	(*Poll)(nil),            // 43: holdfast.simple.v1.Poll
-	(*Polled)(nil),          // 44: holdfast.simple.v1.Polled
-	(*Read)(nil),            // 45: holdfast.simple.v1.Read
-	(*Found)(nil),           // 46: holdfast.simple.v1.Found
-	(*Open)(nil),            // 47: holdfast.simple.v1.Open
-	(*Answer)(nil),          // 48: holdfast.simple.v1.Answer
-	(*Output)(nil),          // 49: holdfast.simple.v1.Output
-	(*Changes)(nil),         // 50: holdfast.simple.v1.Changes
-	(*Timers)(nil),          // 51: holdfast.simple.v1.Timers
-	(*Failure)(nil),         // 52: holdfast.simple.v1.Failure
-	(*DeliverRequest)(nil),  // 53: holdfast.simple.v1.DeliverRequest
-	(*Rejection)(nil),       // 54: holdfast.simple.v1.Rejection
-	(*DeliverResponse)(nil), // 55: holdfast.simple.v1.DeliverResponse
-	(*QueryRequest)(nil),    // 56: holdfast.simple.v1.QueryRequest
-	(*QueryResponse)(nil),   // 57: holdfast.simple.v1.QueryResponse
-	(*QueryEntry)(nil),      // 58: holdfast.simple.v1.QueryEntry
-	nil,                     // 59: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 60: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 61: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 62: holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	nil,                     // 63: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 64: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 65: holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	nil,                     // 66: holdfast.simple.v1.Call.PeeksEntry
-	nil,                     // 67: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*BuiltIn)(nil),         // 22: holdfast.simple.v1.BuiltIn
+	(*Final)(nil),           // 23: holdfast.simple.v1.Final
+	(*RecordErrors)(nil),    // 24: holdfast.simple.v1.RecordErrors
+	(*Input)(nil),           // 25: holdfast.simple.v1.Input
+	(*KafkaSource)(nil),     // 26: holdfast.simple.v1.KafkaSource
+	(*Offsets)(nil),         // 27: holdfast.simple.v1.Offsets
+	(*PartitionOffset)(nil), // 28: holdfast.simple.v1.PartitionOffset
+	(*GivenSource)(nil),     // 29: holdfast.simple.v1.GivenSource
+	(*ConnectorSource)(nil), // 30: holdfast.simple.v1.ConnectorSource
+	(*ProgramSource)(nil),   // 31: holdfast.simple.v1.ProgramSource
+	(*Watermarks)(nil),      // 32: holdfast.simple.v1.Watermarks
+	(*Function)(nil),        // 33: holdfast.simple.v1.Function
+	(*State)(nil),           // 34: holdfast.simple.v1.State
+	(*Window)(nil),          // 35: holdfast.simple.v1.Window
+	(*WindowAssigner)(nil),  // 36: holdfast.simple.v1.WindowAssigner
+	(*Join)(nil),            // 37: holdfast.simple.v1.Join
+	(*Elsewhere)(nil),       // 38: holdfast.simple.v1.Elsewhere
+	(*KafkaSink)(nil),       // 39: holdfast.simple.v1.KafkaSink
+	(*ConnectorSink)(nil),   // 40: holdfast.simple.v1.ConnectorSink
+	(*Column)(nil),          // 41: holdfast.simple.v1.Column
+	(*Records)(nil),         // 42: holdfast.simple.v1.Records
+	(*Call)(nil),            // 43: holdfast.simple.v1.Call
+	(*Poll)(nil),            // 44: holdfast.simple.v1.Poll
+	(*Polled)(nil),          // 45: holdfast.simple.v1.Polled
+	(*Read)(nil),            // 46: holdfast.simple.v1.Read
+	(*Found)(nil),           // 47: holdfast.simple.v1.Found
+	(*Open)(nil),            // 48: holdfast.simple.v1.Open
+	(*Answer)(nil),          // 49: holdfast.simple.v1.Answer
+	(*Output)(nil),          // 50: holdfast.simple.v1.Output
+	(*Changes)(nil),         // 51: holdfast.simple.v1.Changes
+	(*Timers)(nil),          // 52: holdfast.simple.v1.Timers
+	(*Failure)(nil),         // 53: holdfast.simple.v1.Failure
+	(*DeliverRequest)(nil),  // 54: holdfast.simple.v1.DeliverRequest
+	(*Rejection)(nil),       // 55: holdfast.simple.v1.Rejection
+	(*DeliverResponse)(nil), // 56: holdfast.simple.v1.DeliverResponse
+	(*QueryRequest)(nil),    // 57: holdfast.simple.v1.QueryRequest
+	(*QueryResponse)(nil),   // 58: holdfast.simple.v1.QueryResponse
+	(*QueryEntry)(nil),      // 59: holdfast.simple.v1.QueryEntry
+	nil,                     // 60: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 61: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 62: holdfast.simple.v1.BuiltIn.PropertiesEntry
+	nil,                     // 63: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 64: holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	nil,                     // 65: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 66: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 67: holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	nil,                     // 68: holdfast.simple.v1.Call.PeeksEntry
+	nil,                     // 69: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	19, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
-	48, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
+	49, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
 	9,  // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	10, // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
 	13, // 4: holdfast.simple.v1.RunRequest.report:type_name -> holdfast.simple.v1.Report
-	42, // 5: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
+	43, // 5: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
 	9,  // 6: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	11, // 7: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
 	18, // 8: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
-	46, // 9: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
+	47, // 9: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
 	12, // 10: holdfast.simple.v1.RunResponse.report_wanted:type_name -> holdfast.simple.v1.ReportWanted
 	14, // 11: holdfast.simple.v1.Report.functions:type_name -> holdfast.simple.v1.FunctionReport
 	11, // 12: holdfast.simple.v1.Report.log_lines:type_name -> holdfast.simple.v1.Log
 	15, // 13: holdfast.simple.v1.FunctionReport.metrics:type_name -> holdfast.simple.v1.Metric
 	16, // 14: holdfast.simple.v1.Metric.histogram:type_name -> holdfast.simple.v1.Buckets
 	21, // 15: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	59, // 16: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	60, // 17: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
-	38, // 18: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	60, // 16: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	61, // 17: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	39, // 18: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	20, // 19: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
-	39, // 20: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	24, // 21: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
-	23, // 22: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
-	25, // 23: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
-	28, // 24: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
-	32, // 25: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
-	34, // 26: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
-	36, // 27: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
-	37, // 28: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
-	38, // 29: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
-	29, // 30: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
-	30, // 31: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
-	39, // 32: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
-	22, // 33: holdfast.simple.v1.Step.final:type_name -> holdfast.simple.v1.Final
-	38, // 34: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	39, // 35: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	0,  // 36: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	61, // 37: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	26, // 38: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	26, // 39: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	31, // 40: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	27, // 41: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	41, // 42: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	31, // 43: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	62, // 44: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	31, // 45: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	31, // 46: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	33, // 47: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	33, // 48: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	1,  // 49: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	63, // 50: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	35, // 51: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	2,  // 52: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	3,  // 53: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	35, // 54: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	33, // 55: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	64, // 56: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	65, // 57: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	40, // 58: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	40, // 59: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	40, // 60: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	40, // 61: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	40, // 62: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	40, // 63: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
-	4,  // 64: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	47, // 65: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	41, // 66: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	40, // 67: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	40, // 68: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	45, // 69: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
-	43, // 70: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
-	66, // 71: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
-	67, // 72: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	49, // 73: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	50, // 74: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	51, // 75: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	52, // 76: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	45, // 77: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
-	44, // 78: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
-	17, // 79: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
-	41, // 80: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	5,  // 81: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	40, // 82: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	40, // 83: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	6,  // 84: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	40, // 85: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	54, // 86: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
-	41, // 87: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	33, // 88: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
-	58, // 89: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
-	7,  // 90: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	53, // 91: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	56, // 92: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
-	8,  // 93: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	55, // 94: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	57, // 95: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
-	93, // [93:96] is the sub-list for method output_type
-	90, // [90:93] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	40, // 20: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	25, // 21: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
+	24, // 22: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
+	26, // 23: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
+	29, // 24: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
+	33, // 25: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
+	35, // 26: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
+	37, // 27: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
+	38, // 28: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
+	39, // 29: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
+	30, // 30: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
+	31, // 31: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
+	40, // 32: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
+	23, // 33: holdfast.simple.v1.Step.final:type_name -> holdfast.simple.v1.Final
+	22, // 34: holdfast.simple.v1.Step.built_in:type_name -> holdfast.simple.v1.BuiltIn
+	62, // 35: holdfast.simple.v1.BuiltIn.properties:type_name -> holdfast.simple.v1.BuiltIn.PropertiesEntry
+	36, // 36: holdfast.simple.v1.BuiltIn.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	39, // 37: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	40, // 38: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	0,  // 39: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	63, // 40: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	27, // 41: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	27, // 42: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	32, // 43: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	28, // 44: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	42, // 45: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	32, // 46: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	64, // 47: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	32, // 48: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	32, // 49: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	34, // 50: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	34, // 51: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	1,  // 52: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	65, // 53: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	36, // 54: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	2,  // 55: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	3,  // 56: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	36, // 57: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	34, // 58: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	66, // 59: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	67, // 60: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	41, // 61: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	41, // 62: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	41, // 63: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	41, // 64: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	41, // 65: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	41, // 66: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	4,  // 67: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	48, // 68: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	42, // 69: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	41, // 70: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	41, // 71: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	46, // 72: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
+	44, // 73: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
+	68, // 74: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
+	69, // 75: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	50, // 76: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	51, // 77: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	52, // 78: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	53, // 79: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	46, // 80: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
+	45, // 81: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
+	17, // 82: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
+	42, // 83: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	5,  // 84: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	41, // 85: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	41, // 86: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	6,  // 87: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	41, // 88: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	55, // 89: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	42, // 90: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	34, // 91: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
+	59, // 92: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
+	7,  // 93: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	54, // 94: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	57, // 95: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
+	8,  // 96: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	56, // 97: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	58, // 98: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
+	96, // [96:99] is the sub-list for method output_type
+	93, // [93:96] is the sub-list for method input_type
+	93, // [93:93] is the sub-list for extension type_name
+	93, // [93:93] is the sub-list for extension extendee
+	0,  // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -5958,19 +6072,20 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_ProgramSource)(nil),
 		(*Step_ConnectorSink)(nil),
 		(*Step_Final)(nil),
+		(*Step_BuiltIn)(nil),
 	}
-	file_holdfast_simple_v1_simple_proto_msgTypes[27].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[38].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[28].OneofWrappers = []any{}
 	file_holdfast_simple_v1_simple_proto_msgTypes[39].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[49].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[51].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[40].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[50].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[52].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   61,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

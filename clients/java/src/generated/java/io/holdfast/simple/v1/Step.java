@@ -29,6 +29,7 @@ public  final class Step extends
     PROGRAM_SOURCE(18),
     CONNECTOR_SINK(19),
     FINAL(20),
+    BUILT_IN(21),
     KIND_NOT_SET(0);
     private final int value;
     private KindCase(int value) {
@@ -51,6 +52,7 @@ public  final class Step extends
         case 18: return PROGRAM_SOURCE;
         case 19: return CONNECTOR_SINK;
         case 20: return FINAL;
+        case 21: return BUILT_IN;
         case 0: return KIND_NOT_SET;
         default: return null;
       }
@@ -613,6 +615,40 @@ public  final class Step extends
   }
   private void clearFinal() {
     if (kindCase_ == 20) {
+      kindCase_ = 0;
+      kind_ = null;
+    }
+  }
+  public static final int BUILT_IN_FIELD_NUMBER = 21;
+  @java.lang.Override
+  public boolean hasBuiltIn() {
+    return kindCase_ == 21;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.BuiltIn getBuiltIn() {
+    if (kindCase_ == 21) {
+       return (io.holdfast.simple.v1.BuiltIn) kind_;
+    }
+    return io.holdfast.simple.v1.BuiltIn.getDefaultInstance();
+  }
+  private void setBuiltIn(io.holdfast.simple.v1.BuiltIn value) {
+    java.util.Objects.requireNonNull(value);
+    kind_ = value;
+    kindCase_ = 21;
+  }
+  private void mergeBuiltIn(io.holdfast.simple.v1.BuiltIn value) {
+    java.util.Objects.requireNonNull(value);
+    if (kindCase_ == 21 &&
+        kind_ != io.holdfast.simple.v1.BuiltIn.getDefaultInstance()) {
+      kind_ = io.holdfast.simple.v1.BuiltIn.newBuilder((io.holdfast.simple.v1.BuiltIn) kind_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      kind_ = value;
+    }
+    kindCase_ = 21;
+  }
+  private void clearBuiltIn() {
+    if (kindCase_ == 21) {
       kindCase_ = 0;
       kind_ = null;
     }
@@ -1227,6 +1263,35 @@ public  final class Step extends
       instance.clearFinal();
       return this;
     }
+    @java.lang.Override
+    public boolean hasBuiltIn() {
+      return instance.hasBuiltIn();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.BuiltIn getBuiltIn() {
+      return instance.getBuiltIn();
+    }
+    public Builder setBuiltIn(io.holdfast.simple.v1.BuiltIn value) {
+      copyOnWrite();
+      instance.setBuiltIn(value);
+      return this;
+    }
+    public Builder setBuiltIn(
+        io.holdfast.simple.v1.BuiltIn.Builder builderForValue) {
+      copyOnWrite();
+      instance.setBuiltIn(builderForValue.build());
+      return this;
+    }
+    public Builder mergeBuiltIn(io.holdfast.simple.v1.BuiltIn value) {
+      copyOnWrite();
+      instance.mergeBuiltIn(value);
+      return this;
+    }
+    public Builder clearBuiltIn() {
+      copyOnWrite();
+      instance.clearBuiltIn();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1264,12 +1329,13 @@ public  final class Step extends
             io.holdfast.simple.v1.ProgramSource.class,
             io.holdfast.simple.v1.ConnectorSink.class,
             io.holdfast.simple.v1.Final.class,
+            io.holdfast.simple.v1.BuiltIn.class,
           };
           java.lang.String info =
-              "\u0000\u0012\u0001\u0001\u0001\u0014\u0012\u0000\u0001\u0000\u0001\u0208\u0002\u0208" +
+              "\u0000\u0013\u0001\u0001\u0001\u0015\u0013\u0000\u0001\u0000\u0001\u0208\u0002\u0208" +
               "\u0003\u001b\u0004\u000b\u0005\u000b\u0006\u0007\u0007\u1009\u0000\n<\u0000\u000b" +
               "<\u0000\f<\u0000\r<\u0000\u000e<\u0000\u000f<\u0000\u0010<\u0000\u0011<\u0000\u0012" +
-              "<\u0000\u0013<\u0000\u0014<\u0000";
+              "<\u0000\u0013<\u0000\u0014<\u0000\u0015<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

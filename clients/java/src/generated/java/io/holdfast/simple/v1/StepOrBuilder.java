@@ -43,5 +43,7 @@ public interface StepOrBuilder extends
   io.holdfast.simple.v1.ConnectorSink getConnectorSink();
   boolean hasFinal();
   io.holdfast.simple.v1.Final getFinal();
+  boolean hasBuiltIn();
+  io.holdfast.simple.v1.BuiltIn getBuiltIn();
   public io.holdfast.simple.v1.Step.KindCase getKindCase();
 }

@@ -1,0 +1,359 @@
+package builtin
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"math"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/provisional"
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/stamp"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Names of timers. A result timer has the time of a record: the watermark emits the record, and data time makes that result final.
+const resultTimers, expiryTimers = "result", "expiry"
+
+// addDistinct adds an operator that emits a record unless its key has an earlier record, less than the time to live before it in event
+// time. Of a key's records with the same time, the one with the least bytes is the earliest. Records have no fields.
+func addDistinct(in *Input, uid string, spec Spec) (*Output, error) {
+	ttl, err := spec.number("ttl-ms", "the time to live in ms", window.MaxMillis)
+	if err != nil {
+		return nil, err
+	}
+	bind := func(d *distinct, emit chain.Emitter[rounds.Row], here chain.Place) chain.Handler[rounds.Row] {
+		d.emit, d.here = emit, here
+		return chain.Handler[rounds.Row]{Value: d.take, Timer: d.onTimer}
+	}
+	out := chain.Operate(in, uid, "Distinct", &distinct{ttl: ttl}, bind)
+	out.Node.BuiltIn = &chain.BuiltIn{Definition: &holdfastv1.OperatorDefinition{
+		Kind:       holdfastv1.OperatorKind_OPERATOR_KIND_BUILT_IN,
+		Aggregates: []*holdfastv1.AggregateDefinition{{Kind: spec.computes()}},
+	}}
+	return out, nil
+}
+
+// distinct is the function of the operator. Its methods are about the current key.
+type distinct struct {
+	ttl  int64
+	op   *chain.Operator
+	emit chain.Emitter[rounds.Row]
+	here chain.Place
+
+	// runs has the final records, and inputs has the provisional ones.
+	runs   runs
+	inputs *provisional.Inputs
+	// emitted has a hash of each result that is not final yet, by timeKey. A duplicate that changes no result therefore emits nothing.
+	emitted *state.Map[[]byte, []byte]
+	results *provisional.Results
+}
+
+// Open declares the states.
+func (d *distinct) Open(op *chain.Operator) (err error) {
+	d.op = op
+	op.BuiltIn = true
+	op.Timers()
+	d.results = provisional.OpenResults(op)
+	if d.runs.stored, err = state.NewMap[[]byte](op, state.Spec[[]byte]{Name: "runs"}); err != nil {
+		return err
+	}
+	if d.emitted, err = state.NewMap[[]byte](op, state.Spec[[]byte]{Name: "emitted"}); err != nil {
+		return err
+	}
+	d.inputs, err = provisional.OpenInputs(op)
+	return err
+}
+
+func (d *distinct) take(row rounds.Row) error {
+	d.here.Enter()
+	d.results.Begin()
+	if _, _, err := Record(row.Value).Split(); err != nil {
+		return err
+	}
+	at := d.op.Task.Timestamp()
+	a, err := d.inputs.Admit(at)
+	if err != nil || a.Outdated {
+		return err
+	}
+	late, err := d.isLate(at)
+	if err != nil {
+		return err
+	}
+	if late || a.Late {
+		chain.Late(d.op, "", "runs", row)
+		return nil
+	}
+	kept := false
+	if a.Provisional {
+		if kept, err = d.inputs.Keep(&a, row.Value); err != nil {
+			return err
+		}
+	}
+	if !kept {
+		if err := d.addFinal(at, row.Value); err != nil {
+			return err
+		}
+	}
+	return d.changed(at)
+}
+
+// isLate reports whether a record can no longer be decided: the runs before it may have expired, or it would turn a final result into a
+// duplicate.
+func (d *distinct) isLate(at int64) (bool, error) {
+	dataTime := d.op.Time.DataTime
+	if at > dataTime {
+		return false, nil
+	}
+	if window.Later(at, d.ttl) <= dataTime {
+		return true, nil
+	}
+	next, err := d.runs.earliestBetween(window.Later(at, 1), dataTime)
+	return next != nil, err
+}
+
+// addFinal adds a record that cannot be withdrawn. It starts or extends a run, and may join that run with the next one.
+func (d *distinct) addFinal(at int64, record []byte) error {
+	own, err := d.runs.latestThrough(at)
+	if err != nil {
+		return err
+	}
+	switch {
+	case own == nil || window.Later(own.last, d.ttl) <= at:
+		own = &run{first: at, last: at, record: record}
+		if err := d.op.Time.Set(slot.DataTime, d.expiry(own), expiryTimers, true); err != nil {
+			return err
+		}
+	case at > own.last:
+		own.last = at
+	case at == own.first && bytes.Compare(record, own.record) < 0:
+		own.record = record
+	default:
+		return nil
+	}
+	next, err := d.runs.earliestBetween(window.Later(at, 1), window.Later(at, d.ttl-1))
+	if err != nil {
+		return err
+	}
+	if next != nil {
+		own.last = next.last
+		if err := d.runs.remove(next); err != nil {
+			return err
+		}
+	}
+	return d.runs.put(own)
+}
+
+// expiry returns the data time from which every record that could be a duplicate of a run is late.
+func (d *distinct) expiry(r *run) int64 { return window.Later(r.last, 2*d.ttl) }
+
+// changed updates the results after the records of a time have changed. Only two results depend on those records: the result of that
+// time, and that of the next time with a record.
+func (d *distinct) changed(at int64) error {
+	times, err := d.withNextTime(at)
+	if err != nil {
+		return err
+	}
+	revision := false
+	for _, t := range times {
+		emitted, err := d.emitted.Contains(timeKey(t))
+		if err != nil {
+			return err
+		}
+		revision = revision || emitted
+	}
+	for _, t := range times {
+		if err := d.update(t, revision, t <= d.op.Time.DataTime); err != nil {
+			return err
+		}
+	}
+	return d.results.End()
+}
+
+// withNextTime returns a time, and the first time within the time to live after it that has a result or may get one.
+func (d *distinct) withNextTime(at int64) ([]int64, error) {
+	from, to := window.Later(at, 1), window.Later(at, d.ttl-1)
+	next, found, err := d.inputs.FirstTime(from, to)
+	if err != nil {
+		return nil, err
+	}
+	if !found {
+		next = chain.EndOfTime
+	}
+	following, err := d.runs.earliestBetween(from, to)
+	if err != nil {
+		return nil, err
+	}
+	if following != nil {
+		next = min(next, following.first)
+	}
+	emitted, err := d.emitted.Whole() // which still knows a run that has just been joined with the one before it
+	if err != nil {
+		return nil, err
+	}
+	if keys := emitted.MapRange(string(timeKey(from)), string(timeKey(to))); len(keys) > 0 {
+		next = min(next, timeOfKey(keys[0]))
+	}
+	if next == chain.EndOfTime {
+		return []int64{at}, nil
+	}
+	return []int64{at, next}, nil
+}
+
+// resultAt returns the record that the operator has to emit for a time, or nil.
+func (d *distinct) resultAt(at int64) (record []byte, err error) {
+	own, err := d.runs.latestThrough(at)
+	switch {
+	case err != nil:
+		return nil, err
+	case own == nil || window.Later(own.last, d.ttl) <= at:
+	case own.first < at || len(own.record) == 0:
+		return nil, nil
+	default:
+		record = own.record
+	}
+	earliest, found, err := d.inputs.FirstTime(max(at, math.MinInt64+d.ttl)-d.ttl+1, at)
+	if err != nil || !found {
+		return record, err
+	}
+	if earliest < at {
+		return nil, nil
+	}
+	inputs, err := d.inputs.Between(at, at)
+	for _, in := range inputs {
+		if record == nil || bytes.Compare(in.Data, record) < 0 {
+			record = in.Data
+		}
+	}
+	return record, err
+}
+
+// update emits, replaces or withdraws the result of a time, or waits for the watermark. With final, that result cannot change afterwards.
+func (d *distinct) update(at int64, revision, final bool) error {
+	record, err := d.resultAt(at)
+	if err != nil {
+		return err
+	}
+	before, emitted, err := d.emitted.Get(timeKey(at))
+	switch {
+	case err != nil || record == nil && !emitted:
+		return err
+	case !emitted && at > d.op.Time.Watermark:
+		return d.op.Time.Set(slot.EventTime, at, resultTimers, true)
+	}
+	var hash []byte
+	if emitted || !final {
+		sum := sha256.Sum256(record)
+		hash = sum[:16]
+	}
+	if err := d.remember(at, hash, record == nil, final); err != nil {
+		return err
+	}
+	if emitted && bytes.Equal(before, hash) {
+		return nil
+	}
+	if emitted {
+		d.results.Withdraw(stamp.Place{at}, at)
+	}
+	if record == nil {
+		return nil
+	}
+	return d.emitResult(at, bytes.Clone(record), revision || emitted)
+}
+
+// remember stores what later updates have to know about the result of a time.
+func (d *distinct) remember(at int64, hash []byte, withdrawn, final bool) error {
+	if !withdrawn && !final {
+		if err := d.op.Time.Set(slot.DataTime, at, resultTimers, true); err != nil {
+			return err
+		}
+		return d.emitted.Put(timeKey(at), hash)
+	}
+	if hash != nil {
+		if err := d.emitted.Remove(timeKey(at)); err != nil {
+			return err
+		}
+	}
+	if withdrawn {
+		return nil
+	}
+	own, err := d.runs.earliestBetween(at, at)
+	if err != nil || own == nil {
+		return err
+	}
+	own.record = nil
+	return d.runs.put(own)
+}
+
+// emitResult emits a record with its own time. A failure downstream affects only this result.
+func (d *distinct) emitResult(at int64, record []byte, revision bool) error {
+	label := slot.Plain
+	switch {
+	case (revision || d.results.MayChange(at)) && d.results.CanStamp(at):
+		label = d.results.Label(stamp.Place{at}, revision, false)
+	case revision:
+		label = slot.Revised
+	}
+	t := d.op.Task
+	outer := t.OutputAt
+	defer func() { t.OutputAt = outer }()
+	t.OutputAt = chain.OutputTime{Ms: at, Set: true, Label: label}
+	emit := func() error {
+		if revision {
+			d.op.Count(chain.CountRevised)
+		}
+		return d.emit(rounds.Row{Value: record})
+	}
+	_, err := d.op.RunUnit(emit, func() (string, string, chain.Letter) {
+		value, _, _ := Record(record).Split() // take has checked the record
+		return "result", "the first record of " + slot.ShownTime(at), chain.Letter{"result": chain.TypedValue("json", value)}
+	})
+	if err == nil {
+		d.here.Enter()
+	}
+	return err
+}
+
+func (d *distinct) onTimer(f chain.Firing) error {
+	d.here.Enter()
+	d.results.Begin()
+	withdrawn, final, err := d.inputs.OnTimer(f.Timer)
+	if err != nil {
+		return err
+	}
+	for _, in := range final {
+		if err := d.addFinal(in.Time, in.Data); err != nil {
+			return err
+		}
+	}
+	switch at := f.Timer.Timestamp; {
+	case len(withdrawn) > 0:
+		return d.changed(withdrawn[0].Time)
+	case f.Timer.Name == expiryTimers:
+		return d.expire(at)
+	case f.Timer.Name == resultTimers:
+		if err := d.update(at, false, at <= d.op.Time.DataTime); err != nil {
+			return err
+		}
+	}
+	return d.results.End()
+}
+
+// expire removes the runs that have expired by a time. A run that has grown since it set its timer gets a new one.
+func (d *distinct) expire(through int64) error {
+	for {
+		oldest, err := d.runs.earliestBetween(chain.BeginOfTime, chain.EndOfTime)
+		if err != nil || oldest == nil {
+			return err
+		}
+		if d.expiry(oldest) > through {
+			return d.op.Time.Set(slot.DataTime, d.expiry(oldest), expiryTimers, true)
+		}
+		if err := d.runs.remove(oldest); err != nil {
+			return err
+		}
+	}
+}

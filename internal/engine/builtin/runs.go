@@ -1,0 +1,77 @@
+package builtin
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
+)
+
+// run stands for final records of one key, each of which follows the one before it by less than the time to live.
+type run struct {
+	// first and last are the times of the first and the last record.
+	first, last int64
+	// record is the first record. It is empty once its result is final.
+	record []byte
+}
+
+// runs has the runs of the current key in a map. A key of the map is timeKey(first), and a value has last in 8 bytes, and then the record.
+type runs struct {
+	stored *state.Map[[]byte, []byte]
+}
+
+var errRuns = errors.New("the stored runs of distinct are damaged")
+
+// timeKey encodes a time so that the bytes sort as the times do.
+func timeKey(at int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(at)^1<<63) }
+
+func timeOfKey(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key)) ^ 1<<63) }
+
+// latestThrough returns the last run that starts at or before a time, or nil.
+func (r runs) latestThrough(at int64) (*run, error) {
+	keys, err := r.keys(chain.BeginOfTime, at)
+	if err != nil || len(keys) == 0 {
+		return nil, err
+	}
+	return r.get(keys[len(keys)-1])
+}
+
+// earliestBetween returns the first run that starts from one time to another, both included, or nil.
+func (r runs) earliestBetween(from, to int64) (*run, error) {
+	keys, err := r.keys(from, to)
+	if err != nil || len(keys) == 0 {
+		return nil, err
+	}
+	return r.get(keys[0])
+}
+
+func (r runs) keys(from, to int64) ([]string, error) {
+	e, err := r.stored.Whole()
+	if err != nil {
+		return nil, err
+	}
+	return e.MapRange(string(timeKey(from)), string(timeKey(to))), nil
+}
+
+func (r runs) get(key string) (*run, error) {
+	value, _, err := r.stored.Get([]byte(key))
+	if err != nil {
+		return nil, err
+	}
+	if len(key) != 8 || len(value) < 8 {
+		return nil, errRuns
+	}
+	return &run{
+		first:  timeOfKey(key),
+		last:   int64(binary.BigEndian.Uint64(value)),
+		record: value[8:],
+	}, nil
+}
+
+func (r runs) put(x *run) error {
+	value := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(x.record)), uint64(x.last))
+	return r.stored.Put(timeKey(x.first), append(value, x.record...))
+}
+
+func (r runs) remove(x *run) error { return r.stored.Remove(timeKey(x.first)) }

@@ -1,0 +1,59 @@
+package chain
+
+import (
+	"fmt"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A node runs single operators of a job that a program has submitted itself. The node's graph has stand-ins for their neighbours, which
+// are never run. Only the program knows which of its edges need stamps, so all of these edges have them.
+
+// ForeignInputs returns a stream with one part for each input of an operator in a job's specification.
+func ForeignInputs[T any](g *Graph, o *holdfastv1.Operator, serializer Serializer[T]) *Stream[T] {
+	all := &Stream[T]{Graph: g}
+	for _, in := range o.GetInputs() {
+		all.Parts = append(all.Parts, StreamOf[T](g, standIn(g, in.GetOperatorUid())).Parts...)
+	}
+	return all.Returns(serializer)
+}
+
+// ConnectForeign connects the output of an operator that takes ForeignInputs to its consumers among the operators of its job.
+func ConnectForeign[T any](s *Stream[T], o *holdfastv1.Operator, job []*holdfastv1.Operator) {
+	n, out := s.Node, s.Out()
+	n.lag = int64(min(o.GetDefinition().GetDataTimeLagMs(), mostLag))
+	for i := range n.Inputs {
+		n.Inputs[i].provisional, n.Inputs[i].stamped = true, true
+	}
+	for _, next := range job {
+		for i, in := range next.GetInputs() {
+			if in.GetOperatorUid() != n.UID {
+				continue
+			}
+			to := standIn(s.Graph, next.GetUid())
+			for range i + 1 {
+				to.Inputs = append(to.Inputs, Edge{From: n, provisional: true, stamped: true})
+			}
+			out.consumers = append(out.consumers, consumer[T]{to: to, input: i, open: notHere[T](to)})
+		}
+	}
+}
+
+func standIn(g *Graph, uid string) *Node {
+	return g.Add(&Node{UID: uid, Elsewhere: &holdfastv1.Elsewhere{}})
+}
+
+// notHere returns the opener of an operator that another program runs.
+func notHere[T any](n *Node) opener[T] {
+	return func(*Builder, bool) (func(T) error, error) {
+		return nil, fmt.Errorf("operator %q runs in another program, so it must start a chain", n.UID)
+	}
+}
+
+// withSentKey wraps the input of an operator so that each value gets the key that its sender has computed.
+func withSentKey[T any](t *Task, by *Keying[T], take func(T) error) func(T) error {
+	if by == nil || by.WithKey == nil {
+		return take
+	}
+	return func(v T) error { return take(by.WithKey(v, t.Run.Key(t.Record))) }
+}

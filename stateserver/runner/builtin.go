@@ -1,0 +1,52 @@
+package runner
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/builtin"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// builtIn adds a built-in operator of a plan (rule S32).
+func (b *planner) builtIn(step rounds.Step, op *simplev1.BuiltIn, arguments []chain.Input[row]) ([]*stream, error) {
+	in, ok := keyedArguments(arguments, 1)
+	if !ok || !b.plan.GetWithdrawals() {
+		return nil, errors.New("a built-in operator must have one keyed argument, in a plan with withdrawals")
+	}
+	spec := builtin.Spec{Name: op.GetName(), Properties: op.GetProperties()}
+	if op.GetAssigner() != nil {
+		var d durations
+		spec.Windows = &window.Plan{
+			Assigner: d.assigner(op.GetAssigner()),
+			Lateness: d.of("allowed_lateness_ms", op.GetAllowedLatenessMs()),
+			Early:    d.of("early_results_ms", op.GetEarlyResultsMs()),
+		}
+		if d.err != nil {
+			return nil, d.err
+		}
+	}
+	out, err := builtin.Add(in[0], step.UID, spec)
+	if err != nil {
+		return nil, err
+	}
+	return []*stream{b.graph.Settle(step, out)}, nil
+}
+
+// submittedBuiltIn adds a built-in operator of a job that the program has submitted itself. The job's specification describes it.
+func (b *planner) submittedBuiltIn(uid string) error {
+	operators := b.submitted.GetOperators()
+	i := slices.IndexFunc(operators, func(o *holdfastv1.Operator) bool { return o.GetUid() == uid && o.GetBuiltIn() != nil })
+	if i < 0 {
+		return errors.New("the submitted job has no built-in operator with this uid")
+	}
+	if b.submitted.GetRecordErrorAction() == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP {
+		b.env.Policies[uid] = chain.Skip()
+	}
+	_, err := builtin.AddSubmitted(b.env.Graph, operators[i], operators)
+	return err
+}
