@@ -47,6 +47,7 @@ from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
 from .postgres import PostgresSink
 from .queries import QueryClient, QueryEntry, StateQuery
+from .ranking import Ranked, SortOrder, ascending, descending
 from .schemas import JsonDeserializationSchema, JsonSerializationSchema, SimpleStringSchema
 from .settings import CheckpointingMode, ExternalizedCheckpointRetention, RestartStrategies
 from .sinks import ProducerRecord
@@ -73,13 +74,14 @@ __all__ = [
     "Function", "Histogram", "HoldfastError", "JobError", "JobProgramError", "Json", "JsonDeserializationSchema",
     "JsonSerializationSchema", "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic", "KeyedBatch",
     "KeyedBatchFunction", "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState", "ListStateDescriptor",
-    "MapFunction", "MapState", "MapStateDescriptor", "Max", "MetricGroup", "Min", "OperatorListState", "OutputTag", "Page",
-    "Parquet", "PostgresSink", "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction",
-    "ProcessingTimeSessionWindows", "ProcessingTimeTimer", "ProducerRecord", "QueryClient", "QueryEntry", "RecordErrors",
-    "ReduceFunction", "ReducingState", "ReducingStateDescriptor", "Registry", "RestartStrategies", "RuntimeContext",
-    "SimpleStringSchema", "SlidingEventTimeWindows", "SlidingProcessingTimeWindows", "StateError", "StateQuery", "StateTtlConfig",
+    "MapFunction", "MapState", "MapStateDescriptor", "Max", "MetricGroup", "Min", "OperatorListState", "OutputTag",
+    "Page", "Parquet", "PostgresSink", "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction",
+    "ProcessingTimeSessionWindows", "ProcessingTimeTimer", "ProducerRecord", "QueryClient", "QueryEntry", "Ranked",
+    "RecordErrors", "ReduceFunction", "ReducingState", "ReducingStateDescriptor", "Registry", "RestartStrategies",
+    "RuntimeContext", "SimpleStringSchema", "SlidingEventTimeWindows", "SlidingProcessingTimeWindows", "SortOrder",
+    "StateError", "StateQuery", "StateTtlConfig",
     "StateVisibility", "StatusError", "StoppedError", "StreamExecutionEnvironment", "Sum", "Text", "TimeDomain", "TimeWindow",
     "Timer", "TimerService", "TimestampAssigner", "ToList", "TooLargeError", "TumblingEventTimeWindows",
     "TumblingProcessingTimeWindows", "UpdateType", "ValueState", "ValueStateDescriptor", "WatermarkStrategy", "WindowedStream",
-    "cached", "dead_letter", "exit_code", "fail", "retry", "skip", "stateful", "windowed",
+    "ascending", "cached", "dead_letter", "descending", "exit_code", "fail", "retry", "skip", "stateful", "windowed",
 ]

@@ -66,6 +66,8 @@ def _pickles(value: Any) -> bool:
 class Pickled:
     """Encodes values of any type: strings as they are, and everything else as a pickle. The held form of a value is immutable."""
 
+    type_name = "pickle"
+
     def __init__(self, origin: str) -> None:
         self._origin = origin  # the operator that emits the values
         self._references: dict[type, bytes] = {}  # the pickle of each class that has only fields, else empty
@@ -153,6 +155,7 @@ class Typed:
     def __init__(self, origin: str, type_: Any) -> None:
         self._codec: Codec = codec_of(type_, f"the output of operator {origin!r}")
         self.hold, self.give, self.pack = self._codec.hold, self._codec.give, self._codec.pack
+        self.type_name = self._codec.name
 
     def hold_all(self, values: list[Any]) -> list[Any]:
         return list(map(self.hold, values))

@@ -25,6 +25,7 @@ from .graph import Graph, Input, Node, check_parallelism, follows_state, source_
 from .joinoperators import TableJoin, TableJoinAsOf
 from .joins import IntervalJoined, JoinedStreams, join_of
 from .keys import declared_type
+from .nodeoperators import BuiltInCall, add_built_in
 from .operators import Operator
 from .policies import Errors, RecordErrors, checked
 from .rolling import Position, Rolling, by_field, of_field
@@ -177,12 +178,15 @@ class DataStream:
         the end of the input it passes on all that it holds. Values are held as pickles, unless `returns` has declared their
         type."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
+        final = self._final(Final(self._stored_form(), wait), uid)
+        final._node.row_type = self._type()
+        return final
+
+    def _stored_form(self) -> Crossing:
+        """Returns how an operator stores the values: as pickles, unless `returns` has declared their type."""
         type_ = self._type()
         declared = all(given.tag or given.node.type for given in self._inputs)
-        codec: Crossing = Typed(self._node.uid, type_) if type_ is not None and declared else Pickled(self._node.uid)
-        final = self._final(Final(codec, wait), uid)
-        final._node.row_type = type_
-        return final
+        return Typed(self._node.uid, type_) if type_ is not None and declared else Pickled(self._node.uid)
 
     def _final(self, function: Final, uid: str, crossing: Crossing | None = None) -> DataStream:
         inputs = [
@@ -249,7 +253,10 @@ class DataStream:
 
     def _all(self, windows: Any) -> WindowedStream[DataStream]:
         keyed = DataStream(self._env, self._node, self._without_keys()).key_by(_none)
-        return WindowedStream(lambda operator, uid: keyed.process(operator, uid).set_parallelism(1), windows, False, self._type())
+        return WindowedStream(
+            lambda operator, uid: keyed.process(operator, uid).set_parallelism(1), windows, False, self._type(),
+            lambda call, uid: keyed._built_in(call, uid).set_parallelism(1),
+        )
 
     def _type(self) -> Any:
         """Returns the type of the values, if the program has declared it."""
@@ -432,14 +439,31 @@ class KeyedStream(DataStream):
         """Like `min_by`, with the value whose field is the greatest so far."""
         return self.reduce(by_field("max_by", position_to_max_by), uid=uid)
 
+    def distinct(self, ttl: Duration, uid: str = "") -> DataStream:
+        """Drops each value whose key has an earlier value, less than `ttl` before it in event time. A dropped value also starts
+        the `ttl` again. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever
+        the order of arrival. The nodes run this operator, and store values as pickles unless `returns` has declared their
+        type."""
+        return self._built_in(BuiltInCall("distinct", {"ttl-ms": str(milliseconds("the time to live", ttl))}), uid)
+
+    def _built_in(self, call: BuiltInCall, uid: str) -> DataStream:
+        node, taker = add_built_in(self._env, self._inputs, call, self._stored_form(), uid)
+        for added in (node, taker):
+            plan(added, strict=False)  # enough to tell whether a sink after it needs `final`
+        if call.result is None:
+            taker.row_type = self._type()
+        stream = DataStream(self._env, node)  # the settings of the stream are those of the built-in operator
+        stream._inputs = [Input(taker)]
+        return stream
+
     def window(self, window_assigner: WindowAssigner) -> WindowedStream[DataStream]:
         """Puts the values of each key into windows, such as TumblingEventTimeWindows.of(timedelta(minutes=1))."""
-        return WindowedStream(self.process, window_assigner, True, self._type())
+        return WindowedStream(self.process, window_assigner, True, self._type(), self._built_in)
 
     def count_window(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
         """Puts the values of each key into windows of a fixed count. A new window starts after every `slide` values, or by
         default when one is full."""
-        return WindowedStream(self.process, count_windows(size, slide), True, self._type())
+        return WindowedStream(self.process, count_windows(size, slide), True, self._type(), self._built_in)
 
     def join(self, other: KeyedStream, how: str = "inner") -> JoinedStreams[DataStream]:
         """Joins values of both streams with the same key that are in the same window:

@@ -23,6 +23,7 @@ from .final import DEFAULT_MAX_IDLE_LAG, Final
 from .graph import Input, Node, check_parallelism, heads
 from .kafkasink import KafkaSink
 from .migration import check_accepted
+from .nodeoperators import settle_built_ins
 from .nodes import check, find
 from .recorderrors import Policies
 from .release import complete
@@ -136,6 +137,7 @@ class StreamExecutionEnvironment(Settings):
         if not self._checkpoint.interval_ms and self._needs_checkpoints():
             self.enable_checkpointing(CONNECTOR_INTERVAL)
         settle(self._nodes, self._policies().sends_letters())
+        settle_built_ins(self._nodes)
         align(self._nodes, self._parallelism)
         self._settle_finals()
         nodes = [*self._nodes, *(self._letter_sinks(self._policies()) if letter_sinks else ())]
@@ -227,6 +229,8 @@ class StreamExecutionEnvironment(Settings):
             finals = any(isinstance(node.function, Final) and not node.function.for_sink for node in self._nodes)
             if finals and _withdraws(spec) and not _withdraws(accepted):
                 raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
+            if _built_ins(accepted) != _built_ins(spec):
+                raise JobProgramError("the program uses built-in operators, which the nodes do not support yet: upgrade them")
             found = {operator.uid: operator.sink for operator in accepted.operators}
             for node in (*self._nodes, *letter_sinks):
                 if isinstance(node.sink, KafkaSink):
@@ -263,6 +267,10 @@ class StreamExecutionEnvironment(Settings):
 
 def _withdraws(spec: job.JobSpec) -> bool:
     return any(operator.definition.withdraws for operator in spec.operators)
+
+
+def _built_ins(spec: job.JobSpec) -> list[str]:
+    return [operator.uid for operator in spec.operators if operator.HasField("built_in")]
 
 
 def _key_groups(node: Node) -> int:

@@ -39,8 +39,8 @@ def _closes_by_event_time(definition: job.OperatorDefinition | None) -> bool:
 
 
 def _goes_by_event_time(node: Any) -> bool:
-    joins = job.OPERATOR_KIND_INTERVAL_JOIN, job.OPERATOR_KIND_TABLE_JOIN_AS_OF
-    return _closes_by_event_time(node.flow.definition) or _kind(node) in joins
+    others = job.OPERATOR_KIND_INTERVAL_JOIN, job.OPERATOR_KIND_TABLE_JOIN_AS_OF, job.OPERATOR_KIND_BUILT_IN
+    return _closes_by_event_time(node.flow.definition) or _kind(node) in others
 
 
 def _is_stateless(node: Any) -> bool:
@@ -57,7 +57,7 @@ def is_provisional(given: Any) -> bool:
     node, definition = given.node, given.node.flow.definition
     if given.tag and definition is not None:  # late records
         return False
-    if _closes_by_event_time(definition) or _kind(node) == job.OPERATOR_KIND_TABLE_JOIN_AS_OF:
+    if _closes_by_event_time(definition) or _kind(node) in (job.OPERATOR_KIND_TABLE_JOIN_AS_OF, job.OPERATOR_KIND_BUILT_IN):
         return True
     if _kind(node) == job.OPERATOR_KIND_INTERVAL_JOIN:
         return bool(definition.left_outer or node.flow.provisional)
@@ -77,7 +77,8 @@ def plan(node: Any, strict: bool) -> None:
         return
     flow.takes_withdrawals = _closes_by_event_time(definition) or not definition.HasField("windows")
     flow.own_lag = min(definition.allowed_lateness_ms, MOST_LAG)
-    if definition.windows.gap_ms and _closes_by_event_time(definition) and (not strict or flow.provisional):
+    expects_provisional = flow.provisional or node.built_in is not None  # the nodes expect that of every input
+    if definition.windows.gap_ms and _closes_by_event_time(definition) and (not strict or expects_provisional):
         flow.own_lag += 1  # a value that comes right after a session's last millisecond still joins it
 
 

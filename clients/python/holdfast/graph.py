@@ -78,6 +78,7 @@ class Node:
     row_type: Any = None  # the class of a source's rows, which stands in for `type` where values are kept in state
     keys: Codec | None = None  # for an attached operator, the codec of the keys that arrive
     elsewhere: job.Operator | None = None  # the specification of an operator that another program runs
+    built_in: job.BuiltIn | None = None  # names an operator that the nodes run
     watermarks: WatermarkStrategy | None = None  # the watermark strategy of a source, if set
     assigner: Any = None  # assigns timestamps to the source's records from this operator's output
     is_table: bool = False  # a source that is read to its end before time advances
@@ -199,10 +200,12 @@ class Node:
             for state in spec.states:
                 state.only_if_restored |= strict_time and state.name == WAITING
             self.flow.opaque |= bool(operator.operator_states)
-            if self.flow.definition is not None:
-                spec.definition.CopyFrom(self.flow.definition)
-                spec.definition.withdraws, spec.definition.data_time_lag_ms = True, self.flow.lag
             spec.operator_states.extend(state for state, _ in operator.operator_states)
+        if self.flow.definition is not None:
+            spec.definition.CopyFrom(self.flow.definition)
+            spec.definition.withdraws, spec.definition.data_time_lag_ms = True, self.flow.lag
+        if self.built_in is not None:
+            spec.built_in.CopyFrom(self.built_in)
         if self.elsewhere is not None:
             spec.MergeFrom(self.elsewhere)
         return spec

@@ -44,9 +44,9 @@ class Policies:
         first = heads(self._nodes, parallelism)
         if self._errors.action == "dead-letter":
             sinks = {node.uid: sink_of(self._errors, node.source, checkpoints) for node in self._nodes if node.source}
-            self._of_chains = {node.uid: _of_chain(node, sinks) for node in first if node.sink is None and not is_on_nodes(node)}
+            self._of_chains = {node.uid: _of_chain(node, sinks) for node in first if node.sink is None and _runs_here(node)}
         for node in self._nodes:
-            if node.errors is not None and node.errors.action == "dead-letter" and not is_on_nodes(node):
+            if node.errors is not None and node.errors.action == "dead-letter" and _runs_here(node):
                 self._of_operators[node.uid] = _of_operator(node, node in first, checkpoints)
         of_chains = chain.from_iterable(of.values() for of in self._of_chains.values())
         return list(dict.fromkeys(chain(of_chains, *self._of_operators.values())))
@@ -82,6 +82,10 @@ class Policies:
         head = next(node for node in self._nodes if node.uid == task.uid)
         for_replay = {"reading": task.reading, "fan-out": fan_out_before(head)}
         return DeadLetters({source: (sink.uid, sink.sink) for source, sink in sinks.items()}, read, job_name, for_replay)
+
+
+def _runs_here(node: Node) -> bool:
+    return not is_on_nodes(node) and node.built_in is None
 
 
 def _sink_node(uid: str, beside: Node, sink: KafkaSink) -> Node:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, get_origin
 
@@ -92,9 +92,9 @@ def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
 
 
 class SourcePlan:
-    """The steps for the sources on the nodes, and the objects that answer each step's calls."""
+    """The steps for the sources and the built-in operators on the nodes, and the objects that answer each step's calls."""
 
-    def __init__(self, nodes: Iterable[Node] = ()) -> None:
+    def __init__(self, nodes: Sequence[Node] = ()) -> None:
         self.steps: list[simple.Step] = []
         self.makers: dict[int, Callable[[], Instance]] = {}
         for node in filter(is_on_nodes, nodes):
@@ -105,9 +105,10 @@ class SourcePlan:
             if path := _path_to_assigner(taker):
                 self.steps.append(simple.Step(inputs=[{"step": index}], function=simple.Function(assigns_timestamps=True)))
                 self.makers[index + 1] = partial(Timestamps, crossing(given), path)
+        self.steps += [simple.Step(uid=node.uid, built_in=simple.BuiltIn()) for node in nodes if node.built_in is not None]
 
     def proto(self, submitted: job.SubmitResponse, process: str) -> simple.Plan:
-        """Returns the plan for one generation of the job. A node has a slot for each subtask of the sources."""
+        """Returns the plan for one generation of the job. A node has a slot for each subtask of the steps."""
         uids = {step.uid for step in self.steps}
         slots = sum(operator.parallelism for operator in submitted.spec.operators if operator.uid in uids)
         return simple.Plan(

@@ -16,7 +16,7 @@ GONE = (job.JOB_STATUS_CANCELED, job.JOB_STATUS_FAILED)  # a job that has FINISH
 
 
 def _with_state(spec: job.JobSpec) -> set[str]:
-    return {operator.uid for operator in spec.operators if operator.states or operator.operator_states}
+    return {one.uid for one in spec.operators if one.states or one.operator_states or one.HasField("built_in")}
 
 
 def numbered(nodes: Iterable[Any], spec: job.JobSpec) -> list[str]:

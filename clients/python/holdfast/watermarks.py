@@ -107,6 +107,7 @@ def tell_time(
                 raise JobProgramError(f"timestamps are assigned after operator {step.uid!r}: it {why}")
             step = step.inputs[0].node
     asked = any(node.watermarks or "event-time" in getattr(node.source, "properties", ()) for node in nodes)
+    asked = asked or any(node.built_in is not None for node in nodes)
     if asked or any(state.name == EVENT_TIMERS for spec in every for state in spec.states):
         for spec in every:
             if spec.HasField("source"):

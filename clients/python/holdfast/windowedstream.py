@@ -7,10 +7,13 @@ import functools
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar
 
+from ._proto import job_pb2 as job
 from .aggregates import Average, Count, Max, Min, Reduced, Selector, Sum, ToList
 from .descriptors import check_call
 from .errors import JobProgramError
 from .functions import AggregateFunction, OutputTag, default_name
+from .nodeoperators import BuiltInCall
+from .ranking import SortOrder, ranked, sort_field
 from .sessions import Sessions
 from .timewindows import Duration, SessionWindows, TimeWindows, milliseconds
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction, check_function
@@ -49,11 +52,15 @@ class WindowedStream(Generic[S]):
     `window_function` is called with each result of an aggregate function: a function of the key, the window and the value, which
     returns one value or yields any number, or a ProcessWindowFunction. Without it the results are emitted as they are."""
 
-    def __init__(self, process: Callable[[WindowOperator, str], S], windows: Any, keyed: bool, type: Any = None) -> None:
+    def __init__(
+        self, process: Callable[[WindowOperator, str], S], windows: Any, keyed: bool, type: Any = None,
+        built_in: Callable[[BuiltInCall, str], S] | None = None,
+    ) -> None:
         self._process, self._plan, self._type = process, Plan(windows, (), keyed=keyed), type
+        self._built_in = built_in
 
     def _with(self, **changes: Any) -> WindowedStream[S]:
-        changed: WindowedStream[S] = WindowedStream(self._process, None, True, self._type)
+        changed: WindowedStream[S] = WindowedStream(self._process, None, True, self._type, self._built_in)
         changed._plan = dataclasses.replace(self._plan, **changes)
         return changed
 
@@ -107,6 +114,34 @@ class WindowedStream(Generic[S]):
 
     def average(self, selector: Selector = None, window_function: Any = None, uid: str = "") -> S:
         return self.aggregate(Average(selector), window_function, None, uid)
+
+    def top(self, n: int, *order: SortOrder, uid: str = "") -> S:
+        """Emits the first `n` values of each window as Ranked, sorted by one or more fields, like ROW_NUMBER() <= n in SQL:
+
+            totals.window_all(hours).top(3, descending("sold"), ascending("product"))
+
+        Values that are equal in all fields are sorted by their encoding. If a ranking changes, all its earlier rows are
+        withdrawn. The nodes run this operator. They store `n` values for a window, as pickles unless `returns` has declared their
+        type."""
+        if not order or not all(isinstance(one, SortOrder) for one in order):
+            raise JobProgramError(f'top needs at least one field to sort by, such as descending("price"), but got {order!r}')
+        properties = {"n": str(n), "order": ",".join(one.direction for one in order)}
+        fields = [functools.partial(sort_field, one.field) for one in order]
+        result = functools.partial(ranked, getattr(self._plan.windows, "zone", None))
+        return self._on_nodes(BuiltInCall("top", properties, fields=fields, result=result), uid)
+
+    def _on_nodes(self, call: BuiltInCall, uid: str) -> S:
+        """Adds a built-in operator on these windows."""
+        plan = self._plan
+        if self._built_in is None or not isinstance(plan.windows, (TimeWindows, SessionWindows)):
+            raise JobProgramError(f"{call.name} needs windows of time, but got {plan.windows!r}")
+        if plan.late is not None:
+            raise JobProgramError(f"{call.name} has no output for late records: remove side_output_late_data")
+        windows = job.OperatorDefinition(
+            kind=job.OPERATOR_KIND_WINDOW, windows=plan.windows.definition(), allowed_lateness_ms=plan.lateness,
+            early_results_ms=plan.early,
+        )
+        return self._built_in(dataclasses.replace(call, windows=windows), uid)
 
 
 def count_windows(size: int, slide: int = 0) -> CountWindows:

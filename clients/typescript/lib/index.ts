@@ -1,6 +1,7 @@
 /** Stateful stream processing. A program begins with a source such as {@link fromKafka}, and ends with {@link main}. @module */
 
 export { type AsyncFunction, type AsyncOptions, cached } from "./asynccalls.js"
+export { ascending, descending, type Ranked, type SortField, type SortOrder } from "./builtins.js"
 export type { Change } from "./changes.js"
 export { boolean, bytes, float64, int64, integer, json, string, structured } from "./codecs.js"
 export type { Codec, Encoded } from "./columns.js"

@@ -1,9 +1,10 @@
 import { inspect } from "node:util"
 import { accumulating, canAccumulate } from "./accumulators.js"
 import { type AsyncFunction, type AsyncOptions, asyncStep } from "./asynccalls.js"
+import { type BuiltInCall, type Ranked, ranked, type SortOrder, sortField } from "./builtins.js"
 import { type Change, type Changed, changedRows } from "./changes.js"
 import { duration, float64, integer, json, string, structured } from "./codecs.js"
-import { type Codec, decode, type Encoded, unpack } from "./columns.js"
+import { type Codec, decode, type Encoded, pack, toBuffer, unpack } from "./columns.js"
 import { type Committed, committedWork } from "./committed.js"
 import { type ConnectorSinkOptions, connectorRecord, connectorSink } from "./connectors.js"
 import { fileSink } from "./files.js"
@@ -384,6 +385,11 @@ export interface WindowedStream<K, T> {
   reduce(f: (a: T, b: T) => T): Stream<WindowResult<K, T>>
   /** `codec` is for the accumulators; `structured()` by default. */
   aggregate<A, V>(f: Aggregate<T, A, V>, codec?: Codec<A>): Stream<WindowResult<K, V>>
+  /**
+   * Emits the first `n` values of each window, sorted by one or more fields, like `ROW_NUMBER() <= n` in SQL. Values that are equal in
+   * all fields are sorted by their encoding. A window stores only `n` values. If a ranking changes, all its earlier rows are withdrawn.
+   */
+  top(n: number, ...order: SortOrder<T>[]): Stream<Ranked<T>>
 }
 
 /** A stream with keys. All values of a key reach the same subtask, and values from one sender keep their order. */
@@ -462,7 +468,23 @@ export class KeyedStream<K, T> extends Flow<K, T> {
       average: numbers(Builtin.AVERAGE, (a, b) => a + b),
       reduce: (f) => reduce("reduce", same, f, same, this.codec),
       aggregate: (f, codec) => aggregate(f, codec),
+      top: (n, ...order) =>
+        this.#builtInWindow(windows, {
+          operator: { name: "top", properties: { n: `${n}`, order: order.map((one) => one.direction).join(",") } },
+          fields: (value) => order.map((one) => sortField(one.field(value))),
+          result: ranked,
+        }),
     }
+  }
+
+  /**
+   * Drops each value whose key has an earlier value, less than `ttl` ms before it in event time. A dropped value also starts the
+   * `ttl` again. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the order
+   * of arrival.
+   */
+  distinct(options: OperatorOptions & { ttl: number }): Stream<T> {
+    const operator = { name: "distinct", properties: { "ttl-ms": `${duration(options.ttl)}` } }
+    return this.#builtIn(options, { operator, result: same }).as(this.codec)
   }
 
   /** Emits the pairs of values that have the same key and match by the given options. */
@@ -473,6 +495,26 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   /** Like {@link join}, but a left value that can no longer get a partner is emitted alone. */
   leftJoin<R>(right: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R | undefined }> {
     return this.#join(right, how, true)
+  }
+
+  /** Adds an operator that the nodes know by its name. Each of its records is a list of a value and its fields. */
+  #builtIn<R>(options: OperatorOptions, { operator, fields, result }: BuiltInCall<T, R>): Stream<R> {
+    const edges = this.edges(0, (row, value) => {
+      row.value = pack([this.codec.encode(value), ...(fields?.(value) ?? [])].map(toBuffer))
+    })
+    const builtIn = { ...operator, properties: { ...operator.properties, type: this.codec.type } }
+    const results = behind<R>(new Vertex({ ...placed(options, operator.name), builtIn }, edges), (at, tap) => {
+      const [value, ...emitted] = unpack(at.cells.values.bytes(at.row))
+      return tap.put(result(decode(this.codec, value as Buffer), emitted), at)
+    })
+    return new Stream([results])
+  }
+
+  #builtInWindow<R>(windows: Windows & WindowOptions<T>, call: BuiltInCall<T, R>): Stream<R> {
+    if (windows.late) throw new TypeError(`${call.operator.name} has no output for late records: remove the option late`)
+    const [allowedLatenessMs, earlyResultsMs] = [duration(windows.allowedLateness), duration(windows.earlyResults)]
+    const operator = { ...call.operator, assigner: assigner(windows), allowedLatenessMs, earlyResultsMs }
+    return this.#builtIn(windows, { ...call, operator })
   }
 
   #key({ cells, row }: Instance): K {

@@ -203,6 +203,19 @@ test("the helper says when only a cluster can undo a record", async () => {
   await assert.rejects(run.send(["x"]), /needs a cluster/)
 })
 
+test("built-in operators need a cluster", async () => {
+  const longest = hf.descending((word: string) => word.length)
+  const all: hf.Stream<unknown>[] = [words().distinct({ ttl: 1 }), words().window({ size: 1 }).top(1, longest)]
+  for (const stream of all) await assert.rejects((await start(stream)).send(["x"]), /built into the nodes, and needs a cluster/)
+  assert.throws(() => words().window({ size: 1, late: hf.sideOutput<string>() }).top(1, longest), /no output for late records/)
+})
+
+test("top names a field that it cannot sort by", async () => {
+  const byLetters = hf.ascending((word: string) => [...word] as never)
+  const run = await start(words().window({ size: 1 }).top(1, byLetters))
+  await assert.rejects(run.send(["x"]), /\[ 'x' \] is not a field to sort by/)
+})
+
 test("a serializer that changes its value does not change that of another sink", async () => {
   const orders = hf.fromKafka({ ...kafka, format: hf.json<{ card?: string }>() })
   orders.toKafka({ ...kafka, uid: "masked" }, (order) => JSON.stringify(Object.assign(order, { card: "****" })))

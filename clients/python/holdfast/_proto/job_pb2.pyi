@@ -574,18 +574,20 @@ class SourceSpec(_message.Message):
     def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., topic_pattern: _Optional[str] = ..., discovery_interval_ms: _Optional[int] = ..., traits: _Optional[_Union[SourceTraits, _Mapping]] = ...) -> None: ...
 
 class SourceTraits(_message.Message):
-    __slots__ = ("bounded", "untimed", "lists", "listing_interval_ms", "counts_bytes")
+    __slots__ = ("bounded", "untimed", "lists", "listing_interval_ms", "counts_bytes", "reads_topics")
     BOUNDED_FIELD_NUMBER: _ClassVar[int]
     UNTIMED_FIELD_NUMBER: _ClassVar[int]
     LISTS_FIELD_NUMBER: _ClassVar[int]
     LISTING_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
     COUNTS_BYTES_FIELD_NUMBER: _ClassVar[int]
+    READS_TOPICS_FIELD_NUMBER: _ClassVar[int]
     bounded: bool
     untimed: bool
     lists: bool
     listing_interval_ms: int
     counts_bytes: bool
-    def __init__(self, bounded: _Optional[bool] = ..., untimed: _Optional[bool] = ..., lists: _Optional[bool] = ..., listing_interval_ms: _Optional[int] = ..., counts_bytes: _Optional[bool] = ...) -> None: ...
+    reads_topics: bool
+    def __init__(self, bounded: _Optional[bool] = ..., untimed: _Optional[bool] = ..., lists: _Optional[bool] = ..., listing_interval_ms: _Optional[int] = ..., counts_bytes: _Optional[bool] = ..., reads_topics: _Optional[bool] = ...) -> None: ...
 
 class SinkSpec(_message.Message):
     __slots__ = ("connector", "topics", "delivery_guarantee", "properties", "managed", "traits")

@@ -43,6 +43,43 @@ def test_class_converts_a_spreadsheet():
     assert found == [Order("007", Decimal("12.50")), Order("", Decimal("1.25"), note="late")]
 
 
+def timed_rows(env, *fields):
+    """Returns a stream with a row for each field. All rows have the same time."""
+    text = "\n".join(json.dumps({"id": i, "at": "2026-03-02T09:00:00Z"} | field) for i, field in enumerate(fields))
+    return env.from_source(hf.FileSource(directory(rows=text), hf.Json(), event_time="at"))
+
+
+DAYS = hf.TumblingEventTimeWindows.of(timedelta(days=1), time_zone="Asia/Tokyo")
+
+
+def test_top_sorts_missing_fields_and_nulls_last():
+    source = timed_rows(environment(), {}, {"price": 2.5}, {"price": None}, {"price": 10})
+    found = collect(source.window_all(DAYS).top(3, hf.descending("price"), hf.descending("id")))
+    assert [(ranked.rank, ranked.value["id"]) for ranked in found] == [(1, 3), (2, 1), (3, 2)]
+    assert found[0].window.start_time.isoformat() == "2026-03-02T00:00:00+09:00"
+
+
+def test_top_names_a_field_of_mixed_types_or_skips_its_record():
+    def best(env):
+        return timed_rows(env, {"price": 5}, {"price": "7"}, {"price": 6}).window_all(DAYS).top(3, hf.descending("price"))
+
+    with pytest.raises(hf.HoldfastError, match='the number "5" in one value and the string "7" in another'):
+        collect(best(environment()))
+    env = environment()
+    env.on_record_error(hf.skip())
+    assert [ranked.value["price"] for ranked in collect(best(env))] == [6, 5]
+
+
+def test_distinct_takes_a_union_with_keys_of_any_type_and_dead_letters():
+    env, out, letters = environment().set_parallelism(2), directory(), directory()
+    env.on_record_error(hf.dead_letter(hf.FileSink(letters, hf.Json())))
+    both = timed_rows(env, {"n": 1}, {"n": 2}, {}).union(timed_rows(env, {"n": 1}, {"n": 3}))
+    both.key_by(lambda row: (row["n"], "x")).distinct(1000).map(lambda row: {"n": row["n"]}).sink_to(hf.FileSink(out, hf.Json()))
+    execute(env)
+    assert sorted(row["n"] for row in rows(out)) == [1, 2, 3]
+    assert len(rows(letters)) == 1
+
+
 def test_text():
     env, out = environment(), directory()
     env.from_source(hf.FileSource(directory(text='é "b"\nc\n'), hf.Text())).map(str.upper).sink_to(hf.FileSink(out, hf.Text()))

@@ -4,7 +4,9 @@ import io.holdfast.connectors.Change;
 import io.holdfast.functions.*;
 import io.holdfast.runtime.Batch;
 import io.holdfast.runtime.ChangeRows;
+import io.holdfast.runtime.Durations;
 import io.holdfast.runtime.Node;
+import io.holdfast.simple.v1.BuiltIn;
 import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.simple.v1.Partitioning;
 import io.holdfast.state.ValueState;
@@ -16,6 +18,7 @@ import java.lang.invoke.SerializedLambda;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 
 /** A stream whose values have keys. The next function may have keyed state and timers. */
 public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<T> {
@@ -41,6 +44,17 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     @Override
     public SingleOutputStreamOperator<T> reduce(ReduceFunction<T> function) {
         return map(new Reducer<>(function, new ValueStateDescriptor<>("reduced", type))).returns(type);
+    }
+
+    /**
+     * Drops each value whose key has an earlier value, less than the time to live before it in event time. A dropped value also starts
+     * that time again. The other values are emitted when the watermark reaches their time, so the earliest value wins, whatever the order
+     * of arrival.
+     */
+    public SingleOutputStreamOperator<T> distinct(Duration ttl) {
+        BuiltIn.Builder operator = BuiltIn.newBuilder().setName("distinct")
+                .putProperties("ttl-ms", Long.toString(Durations.positive("the time to live", ttl)));
+        return BuiltInCall.<T, T>add(this, operator, List.of(), (value, fields) -> value).returns(type);
     }
 
     /** Puts the values of each key into windows of time. */

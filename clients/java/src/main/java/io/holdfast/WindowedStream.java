@@ -3,6 +3,7 @@ package io.holdfast;
 import io.holdfast.functions.*;
 import io.holdfast.runtime.*;
 import io.holdfast.simple.v1.Aggregate;
+import io.holdfast.simple.v1.BuiltIn;
 import io.holdfast.time.Revision;
 import io.holdfast.time.TimeWindow;
 import io.holdfast.time.Window;
@@ -92,6 +93,34 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         window.clearAggregateKind().clearAccumulatorType().clearAccumulatorKind();
         return results(aggregation.kind, new Node.Argument(stream.edges, aggregation.type, aggregation.number), null, aggregation.type,
                 (number, batch) -> Collections.singletonList(number), new Applied<>(function));
+    }
+
+    /**
+     * Emits the first n values of each window, sorted by one or more fields, like {@code ROW_NUMBER() <= n} in SQL. Values that are equal
+     * in all fields are sorted by their encoding. A window stores only n values. If a ranking changes, all its earlier rows are withdrawn.
+     */
+    @SafeVarargs
+    public final SingleOutputStreamOperator<Ranked<T>> top(int n, SortOrder<T>... order) {
+        StringJoiner directions = new StringJoiner(",");
+        List<MapFunction<T, byte[]>> fields = new ArrayList<>();
+        for (SortOrder<T> one : order) {
+            directions.add(one.direction);
+            fields.add(one::sortField);
+        }
+        BuiltIn.Builder operator = BuiltIn.newBuilder().setName("top").putProperties("n", Integer.toString(n))
+                .putProperties("order", directions.toString());
+        return builtIn(operator, fields, Ranked::of);
+    }
+
+    private <R> SingleOutputStreamOperator<R> builtIn(BuiltIn.Builder operator, List<MapFunction<T, byte[]>> fields,
+            BuiltInCall.Result<T, R> result) {
+        if (lateTag != null) {
+            throw new IllegalStateException(operator.getName() + " has no output for late records: remove sideOutputLateData");
+        }
+        operator.setAssigner(window.getAssigner()).setAllowedLatenessMs(window.getAllowedLatenessMs())
+                .setEarlyResultsMs(window.getEarlyResultsMs());
+        SingleOutputStreamOperator<R> results = BuiltInCall.add(stream, operator, fields, result);
+        return parallelism == 0 ? results : results.setParallelism(parallelism);
     }
 
     WindowedStream<T, K, W> inOneSubtask() {

@@ -200,6 +200,24 @@ class LocalJobsTest extends FlinkJobs {
     }
 
     @Test
+    void theHelperSaysThatABuiltInOperatorNeedsACluster() {
+        input.stream().keyBy(Event::key).distinct(TEN);
+        String message = assertThrows(UnsupportedOperationException.class, () -> send("a", 0, 0)).getMessage();
+        assertEquals("the operator distinct is built into the nodes, and needs a cluster", message);
+    }
+
+    @Test
+    void sortFieldsHaveTheFormOfTheProtocol() throws Exception {
+        SortOrder<Object> order = SortOrder.ascending(value -> value);
+        Object[] fields = {null, true, 7L, 1e10, "é", java.time.Instant.ofEpochMilli(-1), java.time.LocalDate.of(1970, 1, 2)};
+        String[] encoded = {"", "b1", "n7", "n1.0E10", "sé", "t-0.001000000", "t86400.000000000"};
+        for (int i = 0; i < fields.length; i++) {
+            assertEquals(encoded[i], Types.STRING.decode(order.sortField(fields[i])));
+        }
+        assertTrue(assertThrows(IllegalArgumentException.class, () -> order.sortField(new int[0])).getMessage().contains("to sort by"));
+    }
+
+    @Test
     void aRetryEndsAtItsTimeoutAndIsNeverSkipped() throws Exception {
         env.skipFailedRecords();
         input.stream().map(event -> 1 / event.number()).onRecordError(RecordErrorAction.retry().withTimeout(Duration.ofSeconds(1)));

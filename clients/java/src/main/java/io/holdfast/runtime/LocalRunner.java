@@ -76,6 +76,8 @@ public final class LocalRunner {
                 case JOIN -> running.put(i, joinOf(i));
                 case FINAL -> running.put(i, new LocalFinal(this, i));
                 case ELSEWHERE -> throw new UnsupportedOperationException("an operator that is elsewhere needs a cluster");
+                case BUILT_IN -> throw new UnsupportedOperationException(
+                        "the operator " + steps.get(i).getBuiltIn().getName() + " is built into the nodes, and needs a cluster");
                 case CONNECTOR_SOURCE, PROGRAM_SOURCE -> throw new UnsupportedOperationException(
                         "a file source or a source of your own needs a cluster: use input() or fromData in its place");
                 default -> { } // other sources, and sinks of the nodes
