@@ -1,40 +1,18 @@
 import io.holdfast.*;
 import io.holdfast.connectors.*;
-import io.holdfast.functions.*;
-import io.holdfast.state.*;
 import io.holdfast.time.*;
-import java.time.Duration;
+import java.time.*;
 
-/** Drops events whose id was seen in the last 24 hours. */
+/** Drops events whose id was seen in the 24 hours before them. */
 public class Deduplicate {
-    record Event(String id, String action) {}
-
-    static class IsFirst extends RichFilterFunction<Event> {
-        private transient ValueState<Boolean> seen;
-
-        @Override
-        public void open(OpenContext context) {
-            var descriptor = new ValueStateDescriptor<>("seen", Boolean.class);
-            descriptor.enableTimeToLive(StateTtlConfig.newBuilder(Duration.ofHours(24)).build());
-            seen = getRuntimeContext().getState(descriptor);
-        }
-
-        @Override
-        public boolean filter(Event event) throws Exception {
-            if (seen.value() != null) {
-                return false;
-            }
-            seen.update(true);
-            return true;
-        }
-    }
+    record Event(String id, String action, Instant at) {}
 
     public static void main(String[] args) throws Exception {
         var env = StreamExecutionEnvironment.getExecutionEnvironment();
-        var source = FileSource.of("events.csv", Formats.csv(), Event.class);
+        var source = FileSource.of("events.csv", Formats.csv(), Event.class).setEventTime("at");
         env.fromSource(source, WatermarkStrategy.noWatermarks(), "events").uid("events")
                 .keyBy(Event::id)
-                .filter(new IsFirst()).uid("first")
+                .distinct(Duration.ofHours(24)).uid("unique")
                 .map(event -> event.id() + ": " + event.action())
                 .print();
         env.execute("deduplicate");

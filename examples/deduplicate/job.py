@@ -1,6 +1,6 @@
-"""Drops events whose id was seen in the last 24 hours."""
+"""Drops events whose id was seen in the 24 hours before them."""
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import holdfast as hf
 
@@ -9,18 +9,11 @@ import holdfast as hf
 class Event:
     id: str
     action: str
-
-
-@hf.stateful(seen=hf.ValueStateDescriptor("seen", bool, ttl=hf.StateTtlConfig(timedelta(hours=24))))
-def is_first(event: Event, seen: hf.ValueState[bool]) -> bool:
-    if seen.value():
-        return False
-    seen.update(True)
-    return True
+    at: datetime
 
 
 env = hf.StreamExecutionEnvironment()
-events = env.from_source(hf.FileSource("events.csv", hf.Csv()), Event, uid="events")
-unique = events.key_by(lambda event: event.id).filter(is_first, uid="first")
+events = env.from_source(hf.FileSource("events.csv", hf.Csv(), event_time="at"), Event, uid="events")
+unique = events.key_by(lambda event: event.id).distinct(timedelta(hours=24), uid="unique")
 unique.map(lambda event: f"{event.id}: {event.action}").print()
 env.execute("deduplicate")

@@ -1,14 +1,11 @@
-// Drops events whose id was seen in the last 24 hours.
-import { boolean, csv, fromFiles, main, row, string, value } from "holdfast"
+// Drops events whose id was seen in the 24 hours before them.
+import { csv, fromFiles, main, row, string, timestamp } from "holdfast"
 
-const Event = row({ id: string, action: string })
+const Event = row({ id: string, action: string, at: timestamp })
 
-const unique = fromFiles({ path: "events.csv", format: csv(Event) })
+const unique = fromFiles({ path: "events.csv", format: csv(Event), eventTime: { column: "at" } })
   .keyBy((event) => event.id)
-  .process({ seen: value(boolean, { ttl: { ms: 24 * 3_600_000 } }) }, function* (event, { seen }) {
-    if (seen.get()) return
-    seen.set(true)
-    yield `${event.id}: ${event.action}`
-  })
+  .distinct({ uid: "unique", ttl: 24 * 3_600_000 })
+  .map((event) => `${event.id}: ${event.action}`)
 
 await main(unique.print().job({ name: "deduplicate" }))

@@ -1,4 +1,4 @@
-// Deduplicate drops events whose id was seen in the last 24 hours.
+// Deduplicate drops events whose id was seen in the 24 hours before them.
 package main
 
 import (
@@ -9,31 +9,18 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/format"
 )
 
-type event struct{ ID, Action string }
+type event struct {
+	ID, Action string
+	At         time.Time
+}
 
 func (e event) String() string { return e.ID + ": " + e.Action }
 
-// isFirst keeps the first event of each key.
-type isFirst struct{ seen *holdfast.ValueState[bool] }
-
-func (f *isFirst) Open(ctx holdfast.RuntimeContext) (err error) {
-	ttl := holdfast.NewStateTTLConfig(24 * time.Hour)
-	f.seen, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[bool]{Name: "seen", TTL: ttl})
-	return err
-}
-
-func (f *isFirst) Filter(event) (bool, error) {
-	if seen, err := f.seen.Value(); seen || err != nil {
-		return false, err
-	}
-	return true, f.seen.Update(true)
-}
-
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	source := filesystem.NewSource("events.csv", format.CSV())
+	source := filesystem.NewSource("events.csv", format.CSV()).WithEventTime("at")
 	events := holdfast.FromSource(env, "events", source, holdfast.FromRow[event])
 	byID := holdfast.KeyBy(events, func(e event) string { return e.ID })
-	holdfast.Filter(byID, "first", &isFirst{}).Print()
+	holdfast.Distinct(byID, "unique", 24*time.Hour).Print()
 	env.Main("deduplicate")
 }

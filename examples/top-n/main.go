@@ -2,9 +2,7 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
@@ -20,14 +18,12 @@ type sale struct {
 
 type total = holdfast.WindowResult[string, int64]
 
-func rank(_ string, hour holdfast.TimeWindow, totals []total, out holdfast.Collector[string]) error {
-	slices.SortFunc(totals, func(a, b total) int {
-		return cmp.Or(cmp.Compare(b.Value, a.Value), cmp.Compare(a.Key, b.Key))
-	})
-	for i, t := range totals[:min(3, len(totals))] {
-		out.Collect(fmt.Sprintf("%s #%d %s: %d", hour.StartTime().Format("15:04"), i+1, t.Key, t.Value))
-	}
-	return nil
+func sold(t total) int64 { return t.Value }
+
+func product(t total) string { return t.Key }
+
+func describe(r holdfast.Ranked[total]) (string, error) {
+	return fmt.Sprintf("%s #%d %s: %d", r.Window.StartTime().Format("15:04"), r.Rank, product(r.Value), sold(r.Value)), nil
 }
 
 func main() {
@@ -38,6 +34,7 @@ func main() {
 	hours := holdfast.TumblingEventTimeWindows(time.Hour)
 	windows := holdfast.Window(holdfast.KeyBy(sales, func(s sale) string { return s.Product }), hours)
 	totals := holdfast.AggregateWindow(windows, "totals", holdfast.SumOf(func(s sale) int64 { return s.Quantity }))
-	holdfast.ProcessWindow(holdfast.WindowAll(totals, hours), "rank", holdfast.ProcessWindowOf(rank)).Print()
+	best := holdfast.Top(holdfast.WindowAll(totals, hours), "best", 3, holdfast.Descending(sold), holdfast.Ascending(product))
+	holdfast.Map(best, "describe", holdfast.MapOf(describe)).Print()
 	env.Main("top-n")
 }
