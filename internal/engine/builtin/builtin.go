@@ -30,11 +30,11 @@ type operator struct {
 	windowed bool
 }
 
-// Input and Output are the streams of an operator. The value of each row is a [Record].
-type (
-	Input  = chain.KeyedStream[string, rounds.Row]
-	Output = chain.Stream[rounds.Row]
-)
+// Input is the stream that an operator takes. The value of each row is a [Record].
+type Input = chain.KeyedStream[string, rounds.Row]
+
+// Output is the stream that an operator emits. The value of each row is a [Record].
+type Output = chain.Stream[rounds.Row]
 
 // TypeProperty is a property of every operator. It names the encoding of the program's values, so that a new version of the program
 // does not read stored values as another type.
