@@ -164,7 +164,7 @@ type EdgeSubtask struct {
 	KeyGroupStart, KeyGroupEnd uint32
 }
 
-// EdgesOf returns the edges of a subtask's vertex, according to the newest Assign of its region.
+// EdgesOf returns the edges of a subtask's vertex, according to the newest Assign command of its region.
 func (view *View) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	ref, ok := view.bySubtask[subtask]
 	if !ok {
@@ -184,7 +184,8 @@ func (view *View) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	return inputs, outputs
 }
 
-// viewOfEdge describes an edge that leads to the vertex to. It lists the subtasks of the vertex other.
+// viewOfEdge describes an edge. The parameter to is the receiving vertex, and the parameter other is the vertex whose subtasks are
+// listed.
 func viewOfEdge(e *internalv1.Edge, to, other vertexState) EdgeView {
 	out := EdgeView{ID: e.Id, OperatorUID: e.OperatorUid, Input: e.Input, FromUID: e.FromUid, Partitioning: e.Partitioning, KeyGroups: to.KeyGroups}
 	out.ChainUID = other.GetOperatorUid()

@@ -49,8 +49,8 @@ func (view *View) keeperOf(ref SubtaskRef, handles []*holdfastv1.StateHandle) (k
 	return keeper
 }
 
-// noteHost records where a subtask has acknowledged a checkpoint with the given parts. After a move, the other node with most of its files
-// becomes its keeper, so that no third node has to download them.
+// noteHost records where a subtask has acknowledged a checkpoint with the given parts. After a move, the keeper is the node, other
+// than the new host, that has most of the subtask's files, so that no third node has to download them.
 func (m *Machine) noteHost(ref SubtaskRef, handles []*holdfastv1.StateHandle) {
 	st := ref.Subtask
 	if st.AckNodeId != st.NodeId && FileBytes(handles) > KeeperBytes {

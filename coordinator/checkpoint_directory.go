@@ -40,7 +40,7 @@ func sharesFiles(j jobState) bool {
 		j.Spec.Checkpoint.Storage == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
-// joinDirectory lets the job j, which continues the job from, use the directory of its restore point if possible.
+// joinDirectory lets the job j use the directory of its restore point, if possible. The parameter from is the job that j continues.
 func (m *Machine) joinDirectory(j, from jobState) {
 	origin := m.byID[j.Restore.From.GetJob()]
 	if !m.Has(feature.SharedFiles) || j.Fresh || origin == nil || !sharesFiles(j) || !sharesFiles(origin) || j.Spec.Name != origin.Spec.Name ||

@@ -194,8 +194,8 @@ func sharedFiles(handles []*holdfastv1.StateHandle) map[fileKey]bool {
 	return set
 }
 
-// joinHandles appends more to have, without changing the existing handles. A large inline handle may be continued by the first
-// handle of the next part.
+// joinHandles appends the new handles to the existing ones, without changing the latter. A large inline handle may be continued by
+// the first handle of the next part.
 func joinHandles(have, more []*holdfastv1.StateHandle) []*holdfastv1.StateHandle {
 	if len(have) == 0 || len(more) == 0 {
 		return append(slices.Clip(have), more...)

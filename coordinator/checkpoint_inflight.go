@@ -54,8 +54,8 @@ func (view *View) inFlightLimit(ref SubtaskRef) int {
 }
 
 // goesOnInFlight reports whether the job that takes over can process the in-flight records of j, which requires the same program
-// and the same edges. Jobs with event time cannot: they need an aligned checkpoint, where all subtasks have the same watermark, so
-// that no subtask fires a timer that another has fired.
+// and the same edges. Jobs with event time cannot. They need an aligned checkpoint, in which all subtasks have the same watermark,
+// because otherwise a subtask could fire a timer that another has already fired.
 func (view *View) goesOnInFlight(j jobState) bool {
 	next := view.CandidateOf(j)
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, view.ClusterVersion())) == 0

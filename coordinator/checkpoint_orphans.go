@@ -8,8 +8,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are relative to
-// that directory. Any node may delete the result, however far behind its log is; the age only spares uploads that are about to fail.
+// Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are
+// relative to that directory. Any node may delete the result, however far behind its log is; the minimum age of a file only
+// protects uploads that are about to fail.
 func (view *View) Orphans(jobID string, files []string) []string {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
@@ -67,8 +68,9 @@ func (view *View) settled(j jobState, file string) bool {
 	}
 }
 
-// OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so the caller
-// reads the manifests and passes them in named. No file is still being written, whatever its name says.
+// OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so
+// the caller reads the manifests and passes the files in the parameter named. No file is still being written, whatever its name
+// says.
 func (view *View) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
 	j := view.byID[jobID]
 	if j == nil || !view.keepsDirectory(j) {

@@ -85,8 +85,8 @@ func (l *deletionList) add(file string) {
 	}
 }
 
-// neededFiles adds to needed the files of retained checkpoints and finished subtasks, of unpublished output, and of output that a
-// manifest lists. This includes the files that the pending checkpoint shares, because its base is retained.
+// neededFiles adds to the set needed the files of retained checkpoints and finished subtasks, of unpublished output, and of output
+// that a manifest lists. This includes the files that the pending checkpoint shares, because its base is retained.
 func neededFiles(j jobState, needed map[string]bool) {
 	add := func(hs []*holdfastv1.StateHandle) {
 		for _, h := range hs {

@@ -10,8 +10,8 @@ import (
 // it in the checkpoints that the rest of the job takes meanwhile. This is consistent because no record moves between regions, and
 // the subtasks of a region are lost together.
 
-// StandIns returns, by subtask id, the earlier snapshot parts that stand in for subtasks without a process. It returns none if the other
-// subtasks cannot take a checkpoint without those.
+// StandIns returns, by subtask id, the earlier snapshot parts that stand in for subtasks without a process. It returns none if the
+// other subtasks cannot take a checkpoint without the missing ones.
 func StandIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	newest := completedCheckpoint(j)
 	if !feature.StandIns.EnabledAt(version) || !CheckpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||

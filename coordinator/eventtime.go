@@ -36,7 +36,8 @@ func (view *View) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
 // RestoredTime is the event time in the snapshot that an attempt restores. Unknown times are math.MinInt64.
 type RestoredTime struct {
 	Watermark, DataTime int64
-	// PassedWatermark and PassedDataTime had reached every operator of the chain. They are earlier if timers were still due.
+	// PassedWatermark and PassedDataTime are the times that had reached every operator of the chain. They are earlier than the
+	// chain's own times if timers were still due.
 	PassedWatermark, PassedDataTime int64
 	// Newest has the highest timestamp of each split, in the order of Assign.splits.
 	Newest []int64
@@ -46,7 +47,8 @@ type RestoredTime struct {
 	// Lists is set for a source of files, and ListingInterval is 0 unless that source is watched.
 	Lists           bool
 	ListingInterval time.Duration
-	// ClosesAtEnd is set if the chain has a window or a join that cannot be kept for a next run, and KeepsAtEnd if the job has one that can.
+	// ClosesAtEnd is set if the chain has a window or a join that cannot be kept for a next run, and KeepsAtEnd is set if the job
+	// has a window or a join that can be kept.
 	ClosesAtEnd, KeepsAtEnd bool
 	// HasOwnTimers is set if a function of the job has event-time timers that follow the watermark.
 	HasOwnTimers bool
@@ -148,8 +150,9 @@ func followsTimers(s *holdfastv1.JobSpec, uid string) bool {
 	return false
 }
 
-// firedThrough returns the highest watermark that a window or a join of a chain had reached in a restored snapshot. It is ahead of the slowest
-// source's if that was idle. A chain that has both must not go back: its windows would fire again, or wait for timers that have fired (rule T7b).
+// firedThrough returns the highest watermark that a window or a join of a chain had reached in a restored snapshot. That can be
+// ahead of the slowest source's watermark, if the source was idle. A chain that contains both the source and the window or join
+// must not go back in time: its windows would fire again, or wait for timers that have fired (rule T7b).
 func firedThrough(j jobState, chain []string) int64 {
 	through := int64(math.MinInt64)
 	for _, o := range j.Spec.Operators {
@@ -307,8 +310,8 @@ func (view *View) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 	return times
 }
 
-// newestWritten returns the newest completed checkpoint whose output to a sink is fully published. all reports whether the sink has
-// no unpublished output at all.
+// newestWritten returns the newest completed checkpoint whose output to a sink is fully published. The result named all reports
+// whether the sink has no unpublished output at all.
 func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, all bool) {
 	waits := uint64(math.MaxUint64)
 	for _, s := range j.Sinks {
@@ -355,7 +358,7 @@ func ClosesByEventTime(o *holdfastv1.Operator) bool {
 	return d != nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN && !d.Windows.GetProcessingTime() && d.Windows.GetCount() == 0
 }
 
-// maxIdleLag returns how long a silent split holds the data time of a job, or 0 if nothing in the job needs data time.
+// maxIdleLag returns how long a silent split holds back the data time of a job, or 0 if nothing in the job needs data time.
 func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
 	if s.StrictTime || !slices.ContainsFunc(s.Operators, ClosesByEventTime) && !slices.ContainsFunc(s.Operators, completesPartitions) {
 		return 0

@@ -49,7 +49,7 @@ func givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.
 	return through
 }
 
-// unstampedThrough returns the time up to which a window had given results without stamps when its job began, or nil.
+// unstampedThrough returns the time up to which a window had emitted results without stamps before its job began, or nil.
 func unstampedThrough(j jobState, uid string) *int64 {
 	for _, before := range j.Restore.GetClosedWindows() {
 		if before.OperatorUid == uid {
@@ -145,8 +145,8 @@ func takersOfWithdrawals(s *holdfastv1.JobSpec) map[string]bool {
 	return takes
 }
 
-// keptAtEnd returns the highest watermark with which a subtask of a chain has kept its windows at the end of the input, or nil. all
-// reports whether every subtask with a watermark had reached the end of its input.
+// keptAtEnd returns the highest watermark with which a subtask of a chain has kept its windows at the end of the input, or nil. The
+// result named all reports whether every subtask with a watermark had reached the end of its input.
 func keptAtEnd(c *holdfastv1.Checkpoint, head string) (watermark *int64, all bool) {
 	all = true
 	for _, a := range c.GetAcks() {

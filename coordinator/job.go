@@ -269,7 +269,8 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	return &holdfastv1.Position{Topic: e.Metadata["topic"], Partition: uint32(part), NextOffset: first, LeaderEpoch: -1}
 }
 
-// suspend stops a job and keeps its checkpoints. keep, if set, is a subtask whose attempt must continue to receive its refusal.
+// suspend stops a job and keeps its checkpoints. The parameter keep, if set, is a subtask whose attempt must continue to receive
+// its refusal.
 func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *holdfastv1.Error) {
 	m.abortPending(j, reason, 0)
 	done := FinishedForGood(j)

@@ -51,8 +51,8 @@ func (view *View) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	return r, nil
 }
 
-// ToContinue returns what a job must be compatible with to continue an ended one: that job's checkpoint (0 means the newest) or, if it has
-// none, its specification; and the checkpoint that the ended job itself started from.
+// ToContinue returns what a job must be compatible with in order to continue an ended job. That is a checkpoint of the ended job (0
+// means the newest) or, if there is none, its specification. It also returns the checkpoint that the ended job itself started from.
 func (view *View) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil {
@@ -118,7 +118,8 @@ func continuedPositions(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1
 	return out
 }
 
-// continueFrom makes j start from r, which restoreOfJob built from the ended job from. No subtask of j may have been assigned yet.
+// continueFrom makes j start from r, which restoreOfJob built from the ended job in the parameter from. No subtask of j may have
+// been assigned yet.
 func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 	if !j.Fresh {
 		m.keepFlyingEdges(j, r)

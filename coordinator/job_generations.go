@@ -92,7 +92,7 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 	return nil
 }
 
-// follow numbers a new job as the generation after the ended job last, or as the same generation if the version is unchanged. The
+// follow numbers a new job as the generation after the last ended job, or as the same generation if the version is unchanged. The
 // earlier generations serve to recognize outdated processes.
 func (m *Machine) follow(j, last jobState) {
 	switch {
@@ -166,7 +166,7 @@ func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *int
 	return refusal(e)
 }
 
-// givenUp returns the name of a state that the generation was has but cur lacks, or "".
+// givenUp returns the name of a state that an earlier generation has but the current one lacks, or "".
 func givenUp(was, cur jobState) string {
 	has := map[string]bool{}
 	for _, o := range cur.Spec.Operators {

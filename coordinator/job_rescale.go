@@ -269,7 +269,7 @@ func tookOver(j jobState) *internalv1.Restore {
 	return j.Restore
 }
 
-// wasRescaled reports whether the job that took over from another one is the same generation.
+// wasRescaled reports whether a job was taken over by a job of the same generation, as happens in a rescale.
 func wasRescaled(old, by jobState) bool {
 	return by != nil && old.ReplacedByJobId == by.JobId && by.ReplacesJobId != old.JobId
 }

@@ -5,7 +5,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// failedAt holds the facts about a failure that a restart strategy needs.
+// failedAt holds the facts that a restart strategy needs about a failure.
 type failedAt struct {
 	nowMs int64
 	// jitter is in [-1, 1) and comes with the command.

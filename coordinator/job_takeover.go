@@ -41,7 +41,7 @@ func (m *Machine) settleGenerations(index uint64) {
 	}
 }
 
-// takeOver replaces old by next, which starts from old's newest checkpoint or from old's restore point.
+// takeOver replaces the old job by the next one, which starts from the old job's newest checkpoint or restore point.
 func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *holdfastv1.Error {
 	m.saveAsItIs(old, timeMs)
 	r, e := m.restoreOfJob(old, 0)
@@ -64,7 +64,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 		m.continueGeneration(next, old)
 	}
 	missing := withoutTopic(old)
-	next.Restore = withoutSinks(r) // so that the state is kept when old ends
+	next.Restore = withoutSinks(r) // so that the state is kept when the old job ends
 	m.byName[next.Spec.Name] = next
 	if !Ended(old.Status) {
 		why := superseded(next, old)
@@ -85,7 +85,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	correctSinks(next, missing, m.publishable)
 	m.settleOrigin(old)
 	if next.Rescales {
-		m.dropState(old) // takes effect when next has its own checkpoint
+		m.dropState(old) // takes effect when the next job has its own checkpoint
 	}
 	m.touch(next)
 	return nil
@@ -112,8 +112,8 @@ func stoppedAt(j jobState, timeMs int64) int64 {
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
 }
 
-// then returns the restore point that old started from, for a rollback. The output that old has completed since is still published,
-// although its input will be processed again.
+// The function then returns the restore point that the old job started from, for a rollback. The output that the old job has
+// completed since is still published, although its input will be processed again.
 func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	r := proto.CloneOf(tookOver(old))
 	if r == nil {
@@ -194,8 +194,8 @@ func OutputFirst(j jobState) bool {
 	})
 }
 
-// takeOverSplits copies the splits of old to the sources of next, so that Kafka need not be asked again. A source that reads
-// something else discovers its splits as usual.
+// takeOverSplits copies the splits of the old job to the sources of the next job, so that Kafka need not be asked again. A source
+// that reads something else discovers its splits as usual.
 func (m *Machine) takeOverSplits(next, old jobState) {
 	for _, v := range next.Vertices {
 		was := vertexOf(old, v.OperatorUid)

@@ -10,7 +10,7 @@ import (
 // The trial of a new version has two parts. The first lasts until a checkpoint shows progress (OnTrial), and the second until each
 // window has emitted a result (AwaitsResults).
 
-// trialFailures is how often a new version may fail in one part of its trial, if the one before it stands by.
+// trialFailures is how often a new version may fail in one part of its trial, if the previous version stands by.
 const trialFailures = 3
 
 // provedBad reports whether an earlier generation never became active, or failed its trial.
@@ -46,7 +46,8 @@ func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 	}
 }
 
-// failTrial counts a failure of a version that is on trial. The wait for results may be long, so there only user code counts.
+// failTrial counts a failure of a version that is on trial. The wait for results may be long, so during that wait only failures of
+// user code count.
 func (m *Machine) failTrial(j jobState, inUserCode bool) {
 	if j.OnTrial || j.AwaitsResults && inUserCode {
 		j.TrialFailures++

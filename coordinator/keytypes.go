@@ -44,8 +44,8 @@ func SeenKeyTypes(c *holdfastv1.Checkpoint) map[string]string {
 	return out
 }
 
-// RestoredKeyTypes returns the key types of the state that a job's operators restore from the operators in was. A type that was seen counts
-// before a declared one.
+// RestoredKeyTypes returns the key types of the state that a job's operators restore from the earlier job's operators. An observed
+// type takes precedence over a declared one.
 func RestoredKeyTypes(was, now []*holdfastv1.Operator, seen map[string]string) (out []*holdfastv1.KeyType) {
 	for _, o := range now {
 		i := slices.IndexFunc(was, func(x *holdfastv1.Operator) bool { return x.Uid == o.Uid })
@@ -67,7 +67,7 @@ func (m *Machine) continueKeyTypes(j, from jobState) {
 	if !m.Has(feature.RecordedKeyTypes) {
 		return
 	}
-	seen := map[string]string{} // the types in from's own restore point
+	seen := map[string]string{} // the types in the earlier job's own restore point
 	for _, k := range r.KeyTypes {
 		seen[k.OperatorUid] = k.Type
 	}

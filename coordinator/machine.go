@@ -36,8 +36,8 @@ type KeyedState interface {
 	Create(subtask uint64, space Space)
 	// Drop forgets a subtask with all its versions.
 	Drop(subtask uint64)
-	// Apply applies all sections of a flush, or none if it returns an error. timeMs is the time against which TTLs are checked.
-	// divide allows large lists and maps to be stored entry by entry.
+	// Apply applies all sections of a flush, or none if it returns an error. timeMs is the time against which TTLs are checked. The
+	// flag divide allows large lists and maps to be stored entry by entry.
 	Apply(subtask uint64, sections []*holdfastv1.FlushSection, timeMs int64, divide bool) *holdfastv1.Error
 	// Load is like Apply for PUTs whose values are in stored form, including their TTL timestamps.
 	Load(subtask uint64, sections []*holdfastv1.FlushSection) *holdfastv1.Error
@@ -81,8 +81,8 @@ type SubtaskRef struct {
 
 // Machine is the replicated half of the coordinator. Its methods are the transitions that change the state in its View.
 //
-// It is not safe for concurrent use: the caller guards it with a lock that
-// Apply holds exclusively and reads share.
+// A Machine is not safe for concurrent use. The caller guards it with a read-write lock, which it holds exclusively for Apply and
+// in shared mode for reading.
 type Machine struct {
 	*View
 
@@ -95,11 +95,11 @@ type Machine struct {
 	// touched holds the ids of the jobs that a command other than Flush has changed since the last TakeTouched. It only wakes up
 	// readers, and is not replicated.
 	touched map[string]struct{}
-	// metrics are written and never read here.
+	// This package only writes the metrics, and never reads them.
 	metrics *Metrics
 }
 
-// NewMachine returns an empty machine over keyed.
+// NewMachine returns an empty machine that uses the given keyed state.
 func NewMachine(keyed KeyedState) *Machine {
 	m := &Machine{View: &View{keyed: keyed, nextSubtaskID: 1}, metrics: NewMetrics()}
 	m.reindex()

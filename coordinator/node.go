@@ -139,7 +139,7 @@ func (m *Machine) knownBackends() []string {
 	return slices.Compact(out)
 }
 
-// commonBackends lists the backends in known that every registered node has.
+// commonBackends lists those of the given backends that every registered node has.
 func (m *Machine) commonBackends(known []string) []string {
 	return slices.DeleteFunc(slices.Clone(known), func(name string) bool {
 		return name != MemoryBackend && slices.ContainsFunc(m.nodes, func(n *internalv1.Node) bool { return !slices.Contains(n.StateBackends, name) })
@@ -196,7 +196,7 @@ func (m *Machine) Refound(index uint64) {
 		func(subtaskState) bool { return true })
 }
 
-// SubtasksOf returns the ids of a job's subtasks, none of an ended job.
+// SubtasksOf returns the ids of a job's subtasks. It returns none for an ended job.
 func (view *View) SubtasksOf(jobID string) []uint64 {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) {

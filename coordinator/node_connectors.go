@@ -48,7 +48,7 @@ func (m *Machine) checkConnector(o *holdfastv1.Operator) *holdfastv1.Error {
 			kind, o.Uid, Quote(name), strings.Join(lacking, ", ")))
 }
 
-// nodesWithout returns the names of the nodes that have advertised their connectors, but not the named one.
+// nodesWithout returns the names of the nodes whose advertised connectors do not include the named one.
 func (m *Machine) nodesWithout(connector string, advertised func(*internalv1.Node) []string) []string {
 	var lacking []string
 	for _, n := range m.SortedNodes() {

@@ -168,8 +168,9 @@ func unionTooLarge(union DeclaredOperatorState, total uint64) string {
 	return fmt.Sprintf("the %s is UNION, so that each attempt begins with what all subtasks have: %d bytes with the other operator state of theirs, at most %d are allowed", union, total, MaxRestoredOperatorState)
 }
 
-// CheckRestoredOperatorState estimates whether attempts at a parallelism can start with the operator state of was subtasks, which has total
-// bytes. In doubt it allows the restore; the exact size is known only when an attempt has read the state.
+// CheckRestoredOperatorState estimates whether attempts at a parallelism can start with the restored operator state. The parameter
+// was holds the earlier number of subtasks, and total is the size of their state in bytes. In doubt it allows the restore; the
+// exact size is known only when an attempt has read the state.
 func CheckRestoredOperatorState(declared []DeclaredOperatorState, total uint64, was, parallelism uint32) *holdfastv1.Error {
 	if len(declared) == 0 {
 		return nil

@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// DistributeOperatorStates returns the operator state that each of parallelism new subtasks starts with, given that of the old subtasks by
-// index (nil for none). It follows Flink's RoundRobinOperatorStateRepartitioner:
+// DistributeOperatorStates returns the operator state that each new subtask starts with, given the state of the old subtasks by
+// index (nil for a subtask without any). It follows Flink's RoundRobinOperatorStateRepartitioner:
 //
 //   - SPLIT_DISTRIBUTE: the elements of all old subtasks, in order, are divided into slices whose sizes differ by at most one.
 //     The subtasks that get an extra element rotate from state to state. At the same parallelism every subtask keeps its own
@@ -68,8 +68,8 @@ func contentsOf(d DeclaredOperatorState, old []*holdfastv1.OperatorStates) (all,
 	return all, found, nil
 }
 
-// split divides elements into slices, starting with subtask first. It also returns the subtask at which the next state starts: the
-// first one that got no extra element.
+// split divides elements into slices, starting with the subtask whose index is in the parameter first. It also returns the subtask
+// at which the next state starts: the first one that got no extra element.
 func split(old [][]byte, parallelism, first int) (out [][]byte, next int, err error) {
 	if len(old) == parallelism {
 		return old, first, nil

@@ -153,8 +153,8 @@ func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) 
 	return quotas[i].Subtasks
 }
 
-// AdmitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. One that has no more subtasks than
-// cur is always admitted, so a lower quota does not keep a job from being fixed.
+// AdmitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. A generation that has no
+// more subtasks than cur is always admitted, so a lower quota does not keep a job from being fixed.
 func (view *View) AdmitSubtasks(j, cur jobState) *holdfastv1.Error {
 	wanted, had := view.QuotaUse(j, subtaskCount), uint64(CountSubtasks(cmp.Or(cur, &internalv1.Job{})))
 	for _, subject := range QuotaSubjects(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {

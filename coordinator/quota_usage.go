@@ -117,7 +117,8 @@ func (view *View) LogUsage(jobID string) (used, limit uint64) {
 	return view.QuotaUse(j, logBytes), view.QuotaLimit(JobSubject+j.Spec.Name, logBytes)
 }
 
-// JobsInLog yields the id of each job whose state is in the log, also of one that has ended and keeps it, with the ids of its subtasks.
+// JobsInLog yields the id of each job whose state is in the log, together with the ids of its subtasks. That includes ended jobs
+// that keep their state.
 func (view *View) JobsInLog() iter.Seq2[string, []uint64] {
 	return func(yield func(string, []uint64) bool) {
 		var ids []uint64

@@ -125,13 +125,13 @@ func (m *Machine) saveRestored(index uint64, j jobState, c *internalv1.BeginChec
 	return &internalv1.CommandResult{CheckpointId: chk.Id}
 }
 
-// stops reports whether a job ends with a checkpoint.
+// stops reports whether a checkpoint is the one with which its job ends.
 func stops(c *holdfastv1.Checkpoint) bool {
 	return c.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE
 }
 
-// HasStopped reports whether the last checkpoint of a job is completed and only its
-// savepoint is to be written: nothing is processed any more.
+// HasStopped reports whether a job has completed its last checkpoint and processes nothing any more. Only its savepoint remains to
+// be written.
 func HasStopped(j jobState) bool { return j.Stopping && j.Pending == nil }
 
 func stopStatus(j jobState) holdfastv1.JobStatus {

@@ -149,8 +149,8 @@ func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv
 	return nil
 }
 
-// inherit applies to a taken-over sink the redirections and discards that happened after the snapshot. same lists the sink's other
-// records, newest last.
+// inherit applies to a taken-over sink the redirections and discards that happened after the snapshot. The parameter same lists the
+// sink's other records, newest last.
 func inherit(s sinkState, same []sinkState) {
 	for _, was := range same {
 		if was.Redirected != nil {

@@ -79,8 +79,8 @@ func outputOf(j jobState, subtask uint64) *internalv1.AckedOutput {
 	return nil
 }
 
-// joinOutputs appends more to have, without changing the existing outputs. A content that was split continues in the first output
-// of the next part.
+// joinOutputs appends the new outputs to the existing ones, without changing the latter. Content that was split continues in the
+// first output of the next part.
 func joinOutputs(have, more []*internalv1.SinkOutputHandle) []*internalv1.SinkOutputHandle {
 	if len(have) == 0 || len(more) == 0 {
 		return append(slices.Clip(have), more...)

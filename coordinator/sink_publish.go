@@ -141,8 +141,9 @@ func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed 
 	return nil, true
 }
 
-// dropTakenOver removes a taken-over sink from the job's record. decided is set if, because of a user's decision, the marker at the
-// original target does not show that the sink is finished; the job that created the sink then remembers that.
+// dropTakenOver removes a taken-over sink from the job's record. The flag decided is set if, because of a user's decision, the
+// marker at the original target does not show that the sink is finished. The job that created the sink then records that it is
+// finished.
 func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 	j.Sinks = slices.DeleteFunc(slices.Clone(j.Sinks), func(x sinkState) bool { return x == s })
 	if from := m.byID[lineage(s.Id)]; from != nil && s.Close && decided {

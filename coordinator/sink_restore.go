@@ -70,7 +70,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 	return nil
 }
 
-// goesOnWith reports whether j was restored to replace the job from, directly or through other replacements.
+// goesOnWith reports whether j was restored to replace the other job, directly or through other replacements.
 func (view *View) goesOnWith(j jobState, from string) bool {
 	for range view.jobs { // a chain is no longer
 		if j.GetRestore() == nil || forks(j.Restore) {
@@ -84,8 +84,8 @@ func (view *View) goesOnWith(j jobState, from string) bool {
 	return false
 }
 
-// RepeatedOutput returns a warning if a job starts from a snapshot after which the job that made it, or a successor, completed more checkpoints
-// with exactly-once sinks (rule K5).
+// RepeatedOutput returns a warning if a job starts from an outdated snapshot: the job that made the snapshot, or a successor, has
+// since completed more checkpoints with exactly-once sinks (rule K5).
 func (view *View) RepeatedOutput(jobID string) []string {
 	j := view.byID[jobID]
 	if j.GetRestore() == nil || forks(j.Restore) || len(j.Sinks) == 0 {
@@ -210,7 +210,7 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 }
 
 // openedUnknown reports whether a sink may have been opened in another cluster without this cluster's knowledge. That is so if the
-// sink has no records here, or if one record is unsure and none knows better.
+// sink has no records here, or if one record marks this as unknown and no other record settles it.
 func openedUnknown(same []sinkState) bool {
 	unknown := len(same) == 0
 	for _, was := range same {

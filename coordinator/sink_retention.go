@@ -82,7 +82,7 @@ func UnitURL(base, path string) string {
 }
 
 // unpublishedIn returns a job that still has to publish output from the files of a snapshot, or nil. That may be the ended job that
-// wrote the snapshot. owner is set for a checkpoint, which shares files with the other checkpoints of its job.
+// wrote the snapshot. The parameter owner is set for a checkpoint, which shares files with the other checkpoints of its job.
 func (view *View) unpublishedIn(path, owner string) jobState {
 	directory := path
 	if owner != "" {

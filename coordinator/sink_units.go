@@ -67,7 +67,8 @@ func (m *Machine) takeOutputs(j jobState, p *holdfastv1.Checkpoint) map[string][
 	return outputs
 }
 
-// lowestWatermark returns the data time that all subtasks of a gathered sink have passed, or nil if that is unknown, as while one is absent.
+// lowestWatermark returns the data time that all subtasks of a gathered sink have passed, or nil if that is unknown, for example
+// while a subtask is absent.
 func lowestWatermark(j jobState, s sinkState, parts []*internalv1.SinkOutputHandle) (lowest *int64) {
 	unfinished := 0
 	ForSubtasks(j, func(v vertexState, st subtaskState) {

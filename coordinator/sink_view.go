@@ -36,7 +36,8 @@ type OutputBounds struct {
 	// Full is set if the job's output in the log has reached half of its limit. Output then goes into files if possible; otherwise
 	// the host makes its clients wait.
 	Full bool
-	// Rolls is set if output waits for a file sink to roll. It then goes into files, or each manifest would copy it.
+	// Rolls is set if output waits for a file sink to roll. The output then goes into files, because each manifest would otherwise
+	// copy it.
 	Rolls bool
 }
 
@@ -79,7 +80,8 @@ type Publication struct {
 	Operators []*holdfastv1.Operator
 	// OnError is the job's action for failed records.
 	OnError holdfastv1.RecordErrorAction
-	// Urgent is set if no more output will come, or if there is little room for it. Finished is set if the job has read all of its input.
+	// Urgent is set if no more output will come, or if there is little room for more. Finished is set if the job has read all of
+	// its input.
 	Urgent, Finished bool
 	// Token is the fencing token of the assignment. The publisher includes it in every report.
 	Token uint64

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// The readings of a job say where it began to read its Kafka topics again. They belong to its state: a restore keeps them, and a fresh
-// start drops them. cmd/internal/deadletters/DESIGN.md has the rule that needs them.
+// The readings of a job record the offsets at which the job began to read its Kafka topics again. They belong to its state: a
+// restore keeps them, and a fresh start drops them. cmd/internal/deadletters/DESIGN.md has the rule that needs them.
 const (
-	// maxReadings and maxReadingBytes bound the readings of a job. Beyond them, the two oldest become one.
+	// maxReadings and maxReadingBytes bound the readings of a job. Beyond these limits, the two oldest readings are merged.
 	maxReadings, maxReadingBytes = 16, 128 << 10
 	// maxReadingPartitions bounds the offsets of one topic.
 	maxReadingPartitions = 1 << 14
@@ -23,8 +23,8 @@ const (
 	notMoved = -1
 )
 
-// startReadings gives a job the readings of its restore point. It adds a new reading unless the job continues exactly where from
-// stopped. from may be nil.
+// startReadings gives a job the readings of its restore point. It adds a new reading unless the job continues exactly where the
+// earlier job stopped. That job, the parameter from, may be nil.
 func (m *Machine) startReadings(j, from jobState) {
 	if !m.Has(feature.Readings) {
 		return
@@ -63,8 +63,8 @@ func newestReading(j jobState) *holdfastv1.Reading {
 	return j.Readings[len(j.Readings)-1]
 }
 
-// noteStarts adds the first splits of a source to the job's own reading. If the splits came later, or the job has no reading of its own, it adds
-// only topics that no reading names, to the newest one.
+// noteStarts adds the first splits of a source to the job's own reading. If the splits came later, or the job has no reading of its
+// own, it adds to the newest reading only the topics that no reading names.
 func noteStarts(j jobState, v vertexState, first bool) {
 	if len(j.Readings) == 0 || !traits.OfSource(sourceOf(j, v)).GetReadsTopics() {
 		return
@@ -90,7 +90,8 @@ func (m *Machine) noteSeek(j jobState, v vertexState, checkpoint uint64) {
 	addReading(j, &holdfastv1.Reading{CheckpointId: checkpoint, Starts: starts})
 }
 
-// startsOf returns an offset for each split of a source, by topic: its position, or otherwise what a function returns.
+// startsOf returns an offset for each split of a source, by topic. The offset is the split's position or, if it has none, the
+// result of the given function.
 func startsOf(v vertexState, positions []*holdfastv1.Position, otherwise func(*holdfastv1.Split) int64) (starts []*holdfastv1.ReadingStart) {
 	offsets := map[splitKey]int64{}
 	for _, p := range positions {
@@ -151,7 +152,7 @@ func boundReadings(j jobState) {
 	}
 }
 
-// readingsAt returns the readings of a job up to a checkpoint, or all if it is nil.
+// readingsAt returns the readings of a job up to a checkpoint, or all of them if the checkpoint is nil.
 func readingsAt(j jobState, c *holdfastv1.Checkpoint) []*holdfastv1.Reading {
 	return slices.DeleteFunc(cloneReadings(j.Readings), func(r *holdfastv1.Reading) bool { return c != nil && r.CheckpointId > c.Id })
 }

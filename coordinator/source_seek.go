@@ -144,7 +144,7 @@ func (m *Machine) takeSought(j jobState, chk *holdfastv1.Checkpoint) {
 	j.SoughtUid, j.Sought = "", replaced
 }
 
-// ownPositions returns the sought positions whose splits occur in have.
+// ownPositions returns the seek's positions for the splits that occur in the list have.
 func ownPositions(have, sought []*holdfastv1.Position) (own []*holdfastv1.Position) {
 	for _, s := range sought {
 		if positionOf(have, s) != nil {
@@ -154,7 +154,7 @@ func ownPositions(have, sought []*holdfastv1.Position) (own []*holdfastv1.Positi
 	return own
 }
 
-// newPositions returns the sought positions of splits that have no position in the checkpoint.
+// newPositions returns the seek's positions for the splits that have no position in the checkpoint.
 func newPositions(v vertexState, chk *holdfastv1.Checkpoint, sought []*holdfastv1.Position) (out []*holdfastv1.Position) {
 	for _, s := range sought {
 		known := false
@@ -177,8 +177,8 @@ func positionOf(ps []*holdfastv1.Position, p *holdfastv1.Position) *holdfastv1.P
 	return nil
 }
 
-// movedPositions returns have, in the log's form, with some positions replaced by sought ones. A sought position without a topic id
-// inherits the id of the position that it replaces.
+// movedPositions returns the given positions, in the log's form, with some of them replaced by the positions of a seek. A new
+// position without a topic id inherits the id of the position that it replaces.
 func (m *Machine) movedPositions(have, sought []*holdfastv1.Position) (moved, replaced []*holdfastv1.Position) {
 	moved = FullPositions(have)
 	for _, s := range sought {

@@ -231,7 +231,7 @@ func (m *Machine) assignOne(index uint64, ref SubtaskRef, t *internalv1.AssignTa
 	return nil
 }
 
-// countRestarts counts the subtasks that had an attempt before, and a region once. A planned move is no restart.
+// countRestarts counts the subtasks that had an attempt before. A whole region counts once, and a planned move does not count.
 func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 	counted := map[uint32]bool{}
 	for _, t := range targets {

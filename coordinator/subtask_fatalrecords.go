@@ -26,11 +26,11 @@ const (
 	maxSuspected = 16
 )
 
-// end is how an attempt ended.
+// An end describes how an attempt ended.
 type end struct {
 	// record is the record that was being processed, or nil if that is unknown.
 	record *holdfastv1.RecordPlace
-	// why is the failure that the program reported, or nil if it reported none.
+	// The field why is the failure that the program reported, or nil if it reported none.
 	why    *holdfastv1.Error
 	timeMs int64
 }

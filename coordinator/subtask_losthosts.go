@@ -62,8 +62,8 @@ func (m *Machine) countRestartedHost(index uint64, node string, timeMs int64) {
 	}
 }
 
-// forgetLostHosts clears the count when a checkpoint, before it becomes the newest one, shows progress: a source has moved on, or it is the
-// second one since the loss. The first may come before any record.
+// forgetLostHosts clears the count of lost hosts if a checkpoint shows progress: a source has advanced, or the checkpoint is the
+// second since the loss. The first checkpoint may come before any record. It runs before the checkpoint becomes the newest one.
 func forgetLostHosts(j jobState, p *holdfastv1.Checkpoint) {
 	if j.LostHosts == nil {
 		return

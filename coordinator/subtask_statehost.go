@@ -130,7 +130,7 @@ func (view *View) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 	return address, ok
 }
 
-// leadsAway reports whether a client of the node from can reach the node to by its address. Many agents share the same loopback
+// leadsAway reports whether a client of one node can reach another node at that node's address. Many agents share the same loopback
 // address.
 func (view *View) leadsAway(to *internalv1.Node, from string) bool {
 	own := view.NodeRecord(from)

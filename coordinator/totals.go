@@ -9,8 +9,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A client counts from the start of its attempt. The record of the subtask has what the restore point had counted, an ack has the sum of
-// the two, and Restore has what earlier generations counted. So a record counts once, however often it is processed.
+// A client counts from the start of its attempt. The subtask's entry in the job record holds the counts of the restore point, an
+// ack holds the sum of those two, and Restore holds the counts of earlier generations. A record therefore counts once, however
+// often it is processed.
 
 // Limits on the notices of one subtask: their number, and the lengths of kind and text.
 const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512
@@ -40,7 +41,7 @@ func prefix(text string, bytes int) string {
 func sum(a, b uint64) uint64    { return a + b }
 func larger(a, b uint64) uint64 { return max(a, b) }
 
-// combine returns new totals by applying count to the counters of a and b. It keeps the first notice of each kind.
+// combine returns new totals by applying the function count to the counters of a and b. It keeps the first notice of each kind.
 func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *holdfastv1.OperatorTotals {
 	t := &holdfastv1.OperatorTotals{
 		OperatorUid: a.OperatorUid, RecordsIn: count(a.RecordsIn, b.RecordsIn), RecordsOut: count(a.RecordsOut, b.RecordsOut),
@@ -116,7 +117,8 @@ func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.O
 	return append(out, slices.DeleteFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.Late+t.Skipped+t.DeadLettered == 0 })...)
 }
 
-// CurrentTotals returns the totals of a job as far as they are known. reported gives what the running attempt of a subtask has counted; it may be nil.
+// CurrentTotals returns the totals of a job as far as they are known. The function reported returns what the running attempt of a
+// subtask has counted; it may be nil.
 func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	acked := map[uint64][]*holdfastv1.OperatorTotals{}
 	for _, a := range completedCheckpoint(j).GetAcks() {

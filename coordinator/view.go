@@ -9,7 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// View gives read-only access to the state of a [Machine]. Readers share the lock that Apply holds exclusively.
+// View gives read-only access to the state of a [Machine]. Readers hold the machine's lock in shared mode, and Apply holds it
+// exclusively.
 //
 // A result belongs to the caller, and no later Apply changes it. The exceptions are the methods in view_records.go.
 type View struct {

@@ -51,7 +51,8 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	return s
 }
 
-// Describe describes a job, except for the sizes of its states, which the keyed state knows, and its standby slots, which the leader knows.
+// Describe describes a job. It leaves out the sizes of the states, which only the keyed state knows, and the standby slots, which
+// only the leader knows.
 func (view *View) Describe(id string) *holdfastv1.JobDescription {
 	j := view.byID[id]
 	if j == nil {
@@ -186,8 +187,8 @@ func (view *View) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
 	return nil
 }
 
-// StateSizes fills in the bytes and entries of every state of a job's described subtasks, by calling size. It covers only the memory backend;
-// state on hosts is not counted.
+// StateSizes fills in the bytes and entries of every state of a job's described subtasks, by calling the function size. It covers
+// only the memory backend; state on hosts is not counted.
 func (view *View) StateSizes(jobID string, d *holdfastv1.JobDescription, size func(subtask uint64, state uint32) (bytes, entries int64)) {
 	j := view.byID[jobID]
 	if j == nil || Ended(j.Status) {
@@ -263,8 +264,8 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 	return holdfastv1.GenerationStatus_GENERATION_STATUS_CURRENT
 }
 
-// StandsBy is for the streams of a version that was replaced. It returns the error that makes their process stand by, or how the job has ended
-// under the newer version. For any other job it returns nil and 0.
+// StandsBy answers the streams of a version that was replaced. It returns the error that makes their process stand by, or the
+// status with which the job has ended under the newer version. For any other job it returns nil and 0.
 func (view *View) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
 	j := view.byID[jobID]
 	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {

@@ -189,8 +189,8 @@ func (view *View) Exports() []Export {
 	return out
 }
 
-// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. known is false until the log has either
-// result, and once it is forgotten. earlier lists previous savepoints of the same checkpoint.
+// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. The result known is false until the
+// log has an outcome, and again once the outcome is forgotten. The result earlier lists previous savepoints of the same checkpoint.
 func (view *View) SavepointOutcome(jobID string, checkpoint uint64) (path string, earlier []string, known bool) {
 	j := view.byID[jobID]
 	if j == nil {

@@ -22,7 +22,8 @@ type StateSource struct {
 
 // QueriedState is a keyed state as a query finds it. The fields are shared with the machine and must not be changed.
 type QueriedState struct {
-	// Declared is the job's descriptor. It differs from the source's while a new version has no checkpoint of its own.
+	// Declared is the job's descriptor. It differs from the descriptor of the StateSource while a new version has no checkpoint of
+	// its own.
 	Declared *holdfastv1.StateDescriptor
 	// Operator owns the state.
 	Operator *holdfastv1.Operator

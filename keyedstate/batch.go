@@ -4,9 +4,9 @@ import (
 	"fmt"
 )
 
-// Batch validates a batch of changes before a backend applies it, after which only a size limit can still refuse it. The growth of a list or
-// map is checked when it is combined (StateConfig.Combine, ValueTooLargeError). Reuse a Batch to avoid allocations. The zero Batch is ready to
-// use, by one goroutine at a time.
+// Batch validates a batch of changes before a backend applies it. After that check, the batch can fail only because of a size
+// limit. The growth of a list or map is checked when it is combined (StateConfig.Combine, ValueTooLargeError). Reuse a Batch to
+// avoid allocations. The zero Batch is ready to use, by one goroutine at a time.
 type Batch struct {
 	hashes []uint64 // the hash of every key, over all sections
 	states []int    // for each section, the index in SpaceConfig.States
@@ -23,9 +23,8 @@ const keepHashes = 1 << 16
 // keyOverhead is what Bound counts for each entry in addition to its key and value.
 const keyOverhead = 12
 
-// Check checks sections against a normalized configuration, hashes every key
-// once and adds up what the batch may grow each state by. Errors: ErrUnknownState,
-// ErrMalformed, ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge.
+// Check checks sections against a normalized configuration, hashes every key once and adds up how much the batch may add to each
+// state. Errors: ErrUnknownState, ErrMalformed, ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge.
 func (b *Batch) Check(cfg *SpaceConfig, sections []Section) error {
 	return b.checkAll(cfg, sections, false)
 }
@@ -135,8 +134,7 @@ func (b *Batch) checkOps(cfg *SpaceConfig, si, n int, sec *Section) error {
 	return nil
 }
 
-// checkOp validates one op and returns the bytes that it can add to its state
-// beside the key.
+// checkOp validates one op and returns the bytes that it can add to its state in addition to the key.
 func (b *Batch) checkOp(st *StateConfig, op Op, value []byte) (size int, err error) {
 	if b.stored {
 		if op != OpPut {

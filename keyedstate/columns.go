@@ -16,8 +16,8 @@ type Section struct {
 	Values       []byte
 }
 
-// Values receives the answer to a Get, one row a key, in the order asked. Get
-// appends, so Reset and reuse it to avoid allocations.
+// Values receives the answer to a Get, one row for each key, in the order asked. Get appends, so Reset and reuse it to avoid
+// allocations.
 type Values struct {
 	Found        []byte   // 1 found, 0 absent (absent is not empty)
 	ValueLengths []uint32 // bytes; 0 for absent
@@ -53,8 +53,8 @@ type Cursor struct {
 	Key      []byte
 }
 
-// Add appends a row unless it would pass MaxBytes, and reports whether there was
-// room. from is the length of v.Values when the call of Get began.
+// Add appends a row unless it would exceed MaxBytes, and reports whether there was room. The parameter from is the length of
+// v.Values when the call of Get began.
 func (v *Values) Add(value []byte, found bool, from int) bool {
 	if v.MaxBytes > 0 && len(v.Values) > from && len(v.Values)+len(value) > v.MaxBytes {
 		return false
@@ -83,7 +83,7 @@ func (p *Page) Add(group uint32, key, value []byte, maxBytes int) bool {
 	return true
 }
 
-// Last returns the cursor after the last entry of a page that has one.
+// Last returns the cursor after the last entry of a page. The page must not be empty.
 func (p *Page) Last() Cursor {
 	i := len(p.KeyLengths) - 1
 	key := p.Keys[len(p.Keys)-int(p.KeyLengths[i]):]

@@ -47,8 +47,8 @@ func (c *StateConfig) CheckStored(stored []byte) error {
 	return nil
 }
 
-// Combine applies an op to the stored value old, appends the result to dst, and returns the longer slice. See [statevalue.State.Combine] for
-// the arguments.
+// Combine applies an op to the old stored value, appends the result to dst, and returns the longer slice. See
+// [statevalue.State.Combine] for the arguments.
 func (c *StateConfig) Combine(dst []byte, op Op, old []byte, found bool, operand []byte, nowMs int64) (value []byte, kept bool, err error) {
 	if value, kept, err = c.rules().Combine(dst, op, old, found, operand, nowMs); err != nil {
 		return value, false, wrapf(ErrMalformed, "state %d: %v", c.ID, err)
@@ -85,8 +85,8 @@ func (c *StateConfig) Plain() bool { return c.Kind == KindValue && c.TTLMs == 0 
 // Grows reports whether the length of a value after an op depends on its length before.
 func Grows(op Op) bool { return op == OpAppend || op == OpMapPut }
 
-// Merge is like StateConfig.Combine for a plain value without a TTL. It appends the key's new value to dst, and reports whether the key still
-// has a value. old is the previous value, if one was found.
+// Merge is like StateConfig.Combine for a plain value without a TTL. It appends the key's new value to dst, and reports whether the
+// key still has a value. The parameter old is the previous value, if one was found.
 func Merge(typ Type, op Op, dst, old []byte, found bool, operand []byte) (value []byte, exists bool) {
 	switch {
 	case op == OpDelete:

@@ -25,8 +25,8 @@ type StateConfig struct {
 	TTLMs int64
 	// If ReturnExpired is set, Get returns expired entries until they are removed (ReturnExpiredIfNotCleanedUp).
 	ReturnExpired bool
-	// MaxBytes bounds keys + values of this state within this subtask, in
-	// bytes; 0 is no bound. It does not count frozen versions.
+	// MaxBytes bounds the keys and values of this state within this subtask, in bytes; 0 means no limit. It does not count frozen
+	// versions.
 	MaxBytes int64
 }
 

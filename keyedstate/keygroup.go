@@ -3,10 +3,9 @@ package keyedstate
 // ByHash is passed in place of a key group to let the key's hash decide.
 const ByHash int64 = -1
 
-// KeyGroup returns the key group of a key among numGroups: the high 32 bits
-// of xxhash64(key), seed 0, scaled by multiply-shift. It is a permanent
-// format: snapshots, checkpoints and rescaling depend on it. A row of a list or map
-// has the key group of its list or map (SplitRow), a timer that of its key (SplitTimer).
+// KeyGroup returns the key group of a key among numGroups: the high 32 bits of xxhash64(key), seed 0, scaled by multiply-shift. It
+// is a permanent format: snapshots, checkpoints and rescaling depend on it. A row of a list or map has the key group of its list or
+// map (SplitRow), and a timer has the key group of its key (SplitTimer).
 func KeyGroup(key []byte, numGroups uint32) uint32 {
 	return groupOf(hashKey(key), numGroups)
 }

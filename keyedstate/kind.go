@@ -2,7 +2,7 @@ package keyedstate
 
 import "github.com/holdfast-io/holdfast/internal/statevalue"
 
-// Kind is a state's kind, as far as the ops care. Reducing and aggregating states are KindValue here.
+// Kind is a state's kind, as far as it matters to the operations. Reducing and aggregating states are KindValue here.
 type Kind = statevalue.Kind
 
 // The kinds. docs/protocol.md, 5.9, has the encoding of lists and maps.
@@ -12,7 +12,7 @@ const (
 	KindMap   = statevalue.Map
 )
 
-// Type is a state's declared type, as far as the ops care.
+// Type is a state's declared type, as far as it matters to the operations.
 type Type = statevalue.Type
 
 // The types. Values of TypeInt64 and TypeFloat64 states are 8 bytes.

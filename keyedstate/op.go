@@ -6,9 +6,8 @@ import "github.com/holdfast-io/holdfast/internal/statevalue"
 // and of the log: they never change.
 type Op = statevalue.Op
 
-// The operations. ADD, MIN and MAX are defined for TypeInt64 (ADD wraps
-// around) and TypeFloat64; on an absent key the operand becomes the value. APPEND
-// is defined for KindList, the last two for KindMap.
+// The operations. ADD, MIN and MAX are defined for TypeInt64 (ADD wraps around) and TypeFloat64; on an absent key the operand
+// becomes the value. APPEND is defined for KindList, and the last two operations for KindMap.
 const (
 	OpPut       = statevalue.OpPut
 	OpDelete    = statevalue.OpDelete

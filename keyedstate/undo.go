@@ -37,7 +37,8 @@ func (u *Undo) Reset() {
 	u.records, u.old = u.records[:0], u.old[:0]
 }
 
-// Has reports whether a key already has a record. If not, the caller must record it next. state and group are passed on to Rollback.
+// Has reports whether a key already has a record. If not, the caller must record it next. The parameters state and group are passed
+// on to Rollback.
 func (u *Undo) Has(state, group int, hash uint64, key []byte) bool {
 	k := undoKey{state, hash}
 	if i, ok := u.newest[k]; ok && u.records[i].group == group && string(u.records[i].key) == string(key) {

@@ -54,9 +54,8 @@ func (c *ackClock) last(id raft.ServerID) (sent time.Time, ok bool) {
 	return a.sent, ok
 }
 
-// majoritySince reports whether a majority of the voters, counting self,
-// accepted a message of the term that was sent at or after t. changed is closed
-// at the next ack.
+// majoritySince reports whether a majority of the voters, counting self, accepted a message of the term that was sent at or after
+// t. The channel changed is closed at the next ack.
 func (c *ackClock) majoritySince(servers []raft.Server, self raft.ServerID, term uint64, t time.Time) (ok bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -34,9 +34,10 @@ func (a *peerAddr) String() string { return *a.text.Load() }
 // dialing, and the handshake verifies them.
 type addressBook struct {
 	mu sync.Mutex
-	// met holds the address at which each node has answered, and said the address that it advertises.
+	// The field met holds, for each node, the address at which it has answered. The field said holds the address that it
+	// advertises.
 	met, said map[string]string
-	// agents are the nodes that answered as one.
+	// agents holds the nodes that have answered as agents.
 	agents map[string]bool
 }
 
@@ -44,7 +45,7 @@ func newAddressBook() *addressBook {
 	return &addressBook{met: map[string]string{}, said: map[string]string{}, agents: map[string]bool{}}
 }
 
-// noteAgent learns that a node is an agent.
+// noteAgent records that a node is an agent.
 func (b *addressBook) noteAgent(id string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -108,7 +109,7 @@ func (b *addressBook) hints(id, configured string) []string {
 	return out
 }
 
-// order returns where to dial a node: first where it answered last.
+// order returns the addresses at which to dial a node, starting with the one at which it last answered.
 func (b *addressBook) order(id, configured string) []string {
 	hints := b.hints(id, configured)
 	b.mu.Lock()
@@ -253,7 +254,7 @@ func (n *Node) lookFor(ctx context.Context, id, address string) error {
 	return err
 }
 
-// isLoopback reports whether an address leads to this machine on every machine.
+// isLoopback reports whether an address always refers to the machine that dials it.
 func isLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(host)

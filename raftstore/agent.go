@@ -13,9 +13,9 @@ import (
 // agentList is what an agent sends in place of the list of initial members.
 const agentList = "agent"
 
-// agentPatience is how many heartbeat timeouts an agent waits before it considers the leader gone. agentBeat is how many lie
-// between two heartbeats to an agent. Both are long because agents never stand for election, and frequent heartbeats to hundreds of
-// agents would be their main cost.
+// agentPatience is how many heartbeat timeouts an agent waits before it considers the leader gone. agentBeat is how many heartbeat
+// timeouts pass between two heartbeats to an agent. Both are long because agents never stand for election, and frequent heartbeats
+// to hundreds of agents would be their main cost.
 const agentPatience, agentBeat = 10, 2
 
 // checkRole refuses a data directory that was used in the other role.
@@ -40,7 +40,7 @@ func (h hello) isAgent() bool { return h.List == agentList }
 //
 // # Errors
 //
-// ErrPeerUnreachable, ErrWrongCluster, or ErrNotMember if the node at the address belongs to no cluster.
+// It returns ErrPeerUnreachable, ErrWrongCluster, or ErrNotMember if the node at the address belongs to no cluster.
 func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error) {
 	h, err := n.port.askHello(ctx, "", address)
 	if err != nil {
@@ -59,13 +59,13 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	return conn, err
 }
 
-// AddAgent adds a node that was started as an agent, without a vote. If a member with the same name or address no longer answers, it is
-// removed first, because an agent may start with an empty data directory each time. names maps the ids of members to their registered names.
-// Leader only.
+// AddAgent adds a node that was started as an agent, without a vote. If a member with the same name or address no longer answers,
+// it is removed first, because an agent may start with an empty data directory each time. The parameter names maps the ids of
+// members to their registered names. Leader only.
 //
 // # Errors
 //
-// The errors of AddMember, and ErrNameTaken if a running member or a voter has the name, the address or the id.
+// It returns the errors of AddMember, and ErrNameTaken if a running member or a voter has the name, the address or the id.
 func (n *Node) AddAgent(ctx context.Context, id, name, address string, names func(id string) string) error {
 	for _, m := range n.Members() {
 		if known := names(m.ID); known != "" {

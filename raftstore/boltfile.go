@@ -163,7 +163,7 @@ func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 
 func (p *boltPage) bad() error { return fmt.Errorf("%w: page %d is damaged", errBoltFile, p.id) }
 
-// key returns the key of an element, size bytes at place in the page.
+// key returns the key of an element, given its size and its offset in the page.
 func (b *boltFile) key(p *boltPage, place, size int64) ([]byte, error) {
 	if p.whole != nil {
 		return p.whole[place : place+size], nil

@@ -18,7 +18,7 @@ import (
 // pollHello is how often a node polls the other nodes while it waits for them.
 const pollHello = 50 * time.Millisecond
 
-// firstTell is when a node first logs which members it is waiting for, and tellMissing is how often it repeats that.
+// firstTell is when a node first logs which members it is waiting for, and tellMissing is how often it repeats that message.
 const firstTell, tellMissing = 2 * time.Second, 10 * time.Second
 
 // canonicalList writes a member list so that equal lists are equal strings:
@@ -129,9 +129,9 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 	return nil, nil
 }
 
-// meant reports whether an answer can come from the cluster that this node's list names. An existing cluster is a different one if
-// its initial members are not all in the list and do not include this node. Some other node then holds the address, perhaps only
-// briefly, and its answer says nothing about this node.
+// The method meant reports whether an answer can come from the cluster that this node's list names. An existing cluster is a
+// different one if its initial members are not all in the list and do not include this node. Some other node then holds the
+// address, perhaps only briefly, and its answer says nothing about this node.
 func (f *formation) meant(h hello) bool {
 	if h.ClusterID == "" || len(h.Initial) == 0 || h.List == f.self.list {
 		return true
@@ -143,7 +143,7 @@ func (f *formation) meant(h hello) bool {
 	return slices.ContainsFunc(h.Initial, own) || !slices.ContainsFunc(h.Initial, func(r initialRecord) bool { return !listed(r) })
 }
 
-// recordList writes first members as canonicalList does.
+// recordList formats the initial members as canonicalList does.
 func recordList(records []initialRecord) string {
 	var members []InitialMember
 	for _, r := range records {

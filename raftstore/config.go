@@ -46,8 +46,8 @@ type Config struct {
 	// OnWait, if set, is called when the node finds that other first members are not there
 	// yet, and waits for them.
 	OnWait func()
-	// Join makes a new data directory wait to be added by [Node.AddMember] on
-	// the leader of an existing cluster. Not together with InitialCluster.
+	// Join makes a new data directory wait to be added by [Node.AddMember] on the leader of an existing cluster. It cannot be
+	// combined with InitialCluster.
 	Join bool
 
 	// Agent makes the node a member that never votes; see [Node.AddAgent]. It requires Join.
@@ -78,8 +78,8 @@ type Config struct {
 	SnapshotThreshold uint64
 	// SnapshotInterval is how often the threshold is checked.
 	SnapshotInterval time.Duration
-	// TrailingLogs is the number of entries kept behind a snapshot, so that a
-	// follower that is a little behind needs no snapshot.
+	// TrailingLogs is the number of entries kept after a snapshot is taken, so that a follower that is a little behind needs no
+	// snapshot.
 	TrailingLogs uint64
 
 	// MaxPending bounds the undecided proposals of this node by number, and
@@ -94,8 +94,8 @@ type Config struct {
 	// NoFsync skips fsync of the log. A crash of the machine then loses
 	// acknowledged entries: for tests and benchmarks only.
 	NoFsync bool
-	// StoreHook, for tests, is called at the start of each log store operation
-	// with its name, inside the watched time: one that blocks is a hung disk.
+	// StoreHook, for tests, is called at the start of each log store operation with its name, under the watchdog. A hook that
+	// blocks simulates a hung disk.
 	StoreHook func(op string)
 
 	// Metrics is the node's own metrics registry. By default, metrics are counted but not registered anywhere.

@@ -20,7 +20,7 @@ func newConnQueue(addr net.Addr, port <-chan struct{}) *connQueue {
 	return &connQueue{addr: addr, conns: make(chan net.Conn, 64), port: port, closed: make(chan struct{})}
 }
 
-// put hands a connection over, or closes it when nobody takes it.
+// put hands a connection to the reader, or closes the connection if nobody takes it.
 func (q *connQueue) put(c net.Conn) {
 	select {
 	case <-q.closed:

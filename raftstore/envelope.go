@@ -44,8 +44,7 @@ func encodeEnvelope(cmdType uint32, payload []byte) ([]byte, error) {
 	return buf, nil
 }
 
-// decodeEnvelope checks an entry and returns its command; payload is a part of
-// data. The error is ErrBadCommand.
+// decodeEnvelope checks an entry and returns its command; the payload shares memory with the argument. The error is ErrBadCommand.
 func decodeEnvelope(data []byte) (cmdType uint32, payload []byte, err error) {
 	if len(data) < envelopeHeader {
 		return 0, nil, fmt.Errorf("%w: %d bytes are too few for the header", ErrBadCommand, len(data))

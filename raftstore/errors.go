@@ -84,9 +84,9 @@ var (
 	// ErrRemoved: the node was removed from its cluster and cannot come back with
 	// this data directory.
 	ErrRemoved = errors.New("raftstore: node was removed from the cluster")
-	// ErrPeerUnreachable: nobody answers at a peer address, or no Holdfast node.
+	// ErrPeerUnreachable: nothing answers at a peer address, or the program that answers is not a Holdfast node.
 	ErrPeerUnreachable = errors.New("raftstore: no node answers at this peer address")
-	// ErrDirNotEmpty: a snapshot is restored into a new directory only.
+	// ErrDirNotEmpty: a snapshot can be restored only into a new directory.
 	ErrDirNotEmpty = errors.New("raftstore: data directory is not empty")
 	// ErrRole: a voter cannot become an agent, nor an agent a voter.
 	ErrRole = errors.New("raftstore: an agent is never a voter")

@@ -21,7 +21,7 @@ const CommandType uint32 = 1
 // state of the memory backend, fed by one log. It implements
 // [StateMachine] and [Versioned].
 type fsm struct {
-	// mu is held exclusively while entries are applied and shared by readers.
+	// mu is held exclusively while entries are applied. Readers hold it in shared mode.
 	mu      sync.RWMutex
 	machine *coordinator.Machine
 	keyed   *keyedState
@@ -102,7 +102,7 @@ func (f *fsm) Snapshot() (View, error) {
 	return f.capture(), nil
 }
 
-// read runs fn on the state of this node, with nothing applied meanwhile.
+// read runs fn on the state of this node. No entry is applied while fn runs.
 func (f *fsm) read(fn func(view *coordinator.View, k *keyed.Store)) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()

@@ -88,7 +88,7 @@ func marshalForHash(r *internalv1.Record, withTexts bool) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true}.Marshal(r)
 }
 
-// errorsIn adds the errors in a message to found. No record has messages in a map.
+// errorsIn adds the errors in a message to the list found. No record has messages in a map.
 func errorsIn(m protoreflect.Message, found []*holdfastv1.Error) []*holdfastv1.Error {
 	if e, ok := m.Interface().(*holdfastv1.Error); ok {
 		return append(found, e)

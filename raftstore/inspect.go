@@ -36,7 +36,7 @@ type SnapshotJob struct {
 //
 // # Errors
 //
-// ErrBadSnapshot, with the position, if the input is damaged, truncated, not a snapshot, or of another version.
+// It returns ErrBadSnapshot, with the position, if the input is damaged, truncated, not a snapshot, or of another version.
 func InspectSnapshot(in io.Reader) (SnapshotInfo, error) {
 	info, _, err := decodeSnapshot(in)
 	return info, err

@@ -24,7 +24,7 @@ func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 
 // LeaderChanges returns a channel that holds a value after any change of leader that this node sees, including its own election or
 // loss of leadership. Values do not pile up, so after receiving one, check [Node.Leader] and [Node.IsLeader]. The channel initially
-// holds a value. cancel ends the notifications, and may be called more than once.
+// holds a value. The function cancel ends the notifications, and may be called more than once.
 func (n *Node) LeaderChanges() (changes <-chan struct{}, cancel func()) {
 	return n.changes.subscribe()
 }

@@ -22,7 +22,7 @@ type logCache struct {
 	// part of futures that hold their results.
 	ring        []raft.Log
 	first, next uint64
-	// bytes is the size of the entries, at most maxBytes.
+	// The field bytes is the total size of the entries, at most maxBytes.
 	bytes, maxBytes int
 }
 

@@ -82,7 +82,7 @@ func (s *logStore) watch(op string, f func() error) error {
 	return f()
 }
 
-// write is watch for operations that must not fail.
+// write is like watch, for operations that must not fail.
 func (s *logStore) write(op string, f func() error) error {
 	err := s.watch(op, f)
 	if err != nil {

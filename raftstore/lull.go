@@ -14,7 +14,7 @@ import (
 // The zero value is ready for use, and all methods may be called concurrently.
 type lull struct {
 	mu sync.Mutex
-	// since is when something last happened, and newest is the last index of the newest write to the log.
+	// The field since is when something last happened. The field newest is the last index of the most recent write to the log.
 	since  time.Time
 	newest uint64
 	ended  chan struct{} // closed by end; nil while nobody sleeps
@@ -43,8 +43,8 @@ func (l *lull) endLocked() {
 	}
 }
 
-// after returns a channel that is closed when the lull ends, and the last index of the log. The channel is nil unless
-// nothing has happened for the given time.
+// The method after returns a channel that is closed when the lull ends, and the last index of the log. The channel is nil if
+// anything has happened within the given time.
 func (l *lull) after(quiet time.Duration) (ended <-chan struct{}, newest uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +57,8 @@ func (l *lull) after(quiet time.Duration) (ended <-chan struct{}, newest uint64)
 	return l.ended, l.newest
 }
 
-// sleepUntil waits until a lull ends or a time has come, and reports whether it waited at all. It does not if ended is nil.
+// sleepUntil waits until a lull ends or a time has come, and reports whether it waited at all. It does not wait if the channel
+// ended is nil.
 func sleepUntil(ended <-chan struct{}, until time.Time) bool {
 	left := time.Until(until)
 	if ended == nil || left <= 0 {

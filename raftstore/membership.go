@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Member is one member of the cluster, as the newest configuration that this
-// node knows says. It may not be committed yet.
+// Member is one member of the cluster, according to the newest configuration that this node knows. That configuration may not be
+// committed yet.
 type Member struct {
 	ID string
 	// Name is the NodeName of the member, empty if this node has not met it.
@@ -50,8 +50,8 @@ func (n *Node) member(id string) (raft.Server, bool) {
 //
 // # Errors
 //
-// ErrNotLeader, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrTimeout, ErrLeadershipLost, and ErrRole if an agent is to
-// become a voter. After an error of class Unknown, check Members and call it again; that is safe.
+// It may return ErrNotLeader, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrTimeout, ErrLeadershipLost, and ErrRole if an
+// agent is to become a voter. After an error of class Unknown, check Members and call it again; that is safe.
 func (n *Node) AddMember(ctx context.Context, id, address string, voter bool) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -100,7 +100,7 @@ func (n *Node) changeAddress(ctx context.Context, id, address string) error {
 	})
 }
 
-// awaitCaughtUp waits until the node has applied what is applied here now.
+// awaitCaughtUp waits until another node has applied every entry that this node has applied so far.
 func (n *Node) awaitCaughtUp(ctx context.Context, id, address string) error {
 	goal := n.AppliedIndex()
 	for {
@@ -124,7 +124,7 @@ func (n *Node) awaitCaughtUp(ctx context.Context, id, address string) error {
 //
 // # Errors
 //
-// ErrNotLeader, ErrUnknownMember, ErrTimeout, ErrLeadershipLost.
+// It may return ErrNotLeader, ErrUnknownMember, ErrTimeout or ErrLeadershipLost.
 func (n *Node) RemoveMember(ctx context.Context, id string) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -174,8 +174,7 @@ func (n *Node) WaitMember(ctx context.Context) error {
 //
 // # Errors
 //
-// ErrNotLeader, ErrUnknownMember, ErrTimeout, ErrAborted: leadership stayed
-// here.
+// It may return ErrNotLeader, ErrUnknownMember, ErrTimeout or ErrAborted. In these cases leadership has not moved.
 func (n *Node) TransferLeadership(ctx context.Context, toID string) error {
 	if !n.IsLeader() {
 		return ErrNotLeader

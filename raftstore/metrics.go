@@ -81,10 +81,10 @@ func newMetrics() *metrics {
 // settled counts the outcome of a proposal.
 func (m *metrics) settled(err error) { m.proposals[Outcome(err)].Inc() }
 
-// committed times a proposal that Raft took at start.
+// committed records the latency of a proposal, from the time when Raft took it.
 func (m *metrics) committed(start time.Time) { m.commitSeconds.Observe(time.Since(start).Seconds()) }
 
-// wrote times a write of entries.
+// wrote records the duration of a write of entries.
 func (m *metrics) wrote(start time.Time, logs ...*raft.Log) {
 	m.logWriteSeconds.Observe(time.Since(start).Seconds())
 	bytes := 0

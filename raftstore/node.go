@@ -47,9 +47,8 @@ const retainedSnapshots = 2
 //
 // # Errors
 //
-// ErrDataDirLocked, ErrDataDirFormat, ErrDataDirCorrupt, ErrWrongCluster,
-// ErrInitialClusterMismatch, ErrNotMember, ErrBadSnapshot, ErrTimeout,
-// ErrClusterVersion.
+// It may return ErrDataDirLocked, ErrDataDirFormat, ErrDataDirCorrupt, ErrWrongCluster, ErrInitialClusterMismatch, ErrNotMember,
+// ErrBadSnapshot, ErrTimeout or ErrClusterVersion.
 func Open(ctx context.Context, cfg Config, sm StateMachine) (*Node, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -128,9 +127,8 @@ func (n *Node) startRaft() error {
 	return nil
 }
 
-// newRaft turns the library's panic about a log with a hole into an error. The
-// hole is there when the newest snapshot is refused and the log does not reach
-// back to the one before.
+// newRaft turns the library's panic about a log with a hole into an error. Such a hole exists when the newest snapshot is refused
+// and the log does not reach back to the previous snapshot.
 func newRaft(rc *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, trans raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -186,7 +184,7 @@ func (n *Node) Kill() {
 	})
 }
 
-// stop ends everything that open started, in reverse.
+// stop ends everything that the method open started, in reverse order.
 func (n *Node) stop() error {
 	close(n.stopped)
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.DrainTimeout)
@@ -247,7 +245,7 @@ func (n *Node) PeerListener() net.Listener { return n.port.rpc }
 //
 // # Errors
 //
-// ErrUnknownMember, ErrWrongNode, ErrWrongCluster, ErrShutdown, or a network error.
+// It may return ErrUnknownMember, ErrWrongNode, ErrWrongCluster, ErrShutdown, or a network error.
 func (n *Node) DialPeer(ctx context.Context, id string) (net.Conn, error) {
 	m, ok := n.member(id)
 	if !ok {

@@ -215,7 +215,7 @@ func (p *peerPort) dial(ctx context.Context, kind connKind, id, address string) 
 	return p.dialFor(ctx, p.self.clusterID(), kind, id, address)
 }
 
-// dialFor is dial for a node that may not be of the cluster yet.
+// dialFor is like dial, for a node that may not belong to the cluster yet.
 func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind, id, address string) (net.Conn, answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
@@ -238,7 +238,7 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 	if err != nil {
 		_ = conn.Close()
 		if a.Code == answerDialerVersion && a.ClusterID == clusterID {
-			// Only an answer to this node's own dial counts, so that a stranger who calls it cannot stop it.
+			// Only an answer to this node's own dial counts, so that a stranger who calls the node cannot stop it.
 			p.unfit(a.Message)
 		}
 		return nil, a, fmt.Errorf("raftstore: handshake with %s: %w", address, err)
@@ -293,8 +293,8 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 	return a, conn.SetDeadline(time.Time{})
 }
 
-// askHello fetches what the node at an address says about itself. With an id,
-// any other node is ErrWrongNode.
+// askHello fetches what the node at an address says about itself. If an id is given and another node answers, it returns
+// ErrWrongNode.
 func (p *peerPort) askHello(ctx context.Context, id, address string) (hello, error) {
 	conn, a, err := p.dial(ctx, kindHello, id, address)
 	if err != nil {
@@ -304,7 +304,7 @@ func (p *peerPort) askHello(ctx context.Context, id, address string) (hello, err
 	return a.hello, nil
 }
 
-// helloOf is askHello for a member of Raft's configuration, wherever it is by now.
+// helloOf is like askHello, for a member of Raft's configuration at whatever address it has now.
 func (p *peerPort) helloOf(ctx context.Context, id, configured string) (hello, error) {
 	conn, a, err := p.dialMember(ctx, kindHello, id, configured)
 	if err != nil {

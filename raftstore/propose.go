@@ -19,8 +19,8 @@ type Future interface {
 	// # Errors
 	//
 	// Ask [Outcome] for the class. ErrNotLeader, ErrOverloaded, ErrCommandTooLarge and ErrInvalidCommand are not applied;
-	// ErrLeadershipLost, ErrTimeout (ctx ended: the proposal continues), ErrAborted and ErrHalted are unknown; ErrShutdown is
-	// either.
+	// ErrLeadershipLost, ErrTimeout (ctx ended: the proposal continues), ErrAborted and ErrHalted are unknown; ErrShutdown may be
+	// of either class.
 	Wait(ctx context.Context) (result any, index uint64, err error)
 	// Done is closed when the outcome is known.
 	Done() <-chan struct{}
@@ -77,8 +77,8 @@ func (p *proposal) Wait(ctx context.Context) (any, uint64, error) {
 // proposer is the bounded queue in front of Raft. Raft's own Apply blocks while
 // its main loop writes to the disk, and bounds nothing that is in flight.
 //
-// One goroutine hands proposals over, so that the order of submit is the order
-// in the log; one collects the outcomes in the same order.
+// One goroutine hands proposals over, so that the order of submit is the order in the log. Another goroutine collects the outcomes
+// in the same order.
 type proposer struct {
 	apply    func(data []byte) raft.ApplyFuture
 	maxCount int
@@ -157,7 +157,7 @@ func (q *proposer) finish(p *proposal, result any, index uint64, err error) {
 	q.noteDrained()
 }
 
-// noteDrained closes drained once the proposer is closed and has no open proposals. The caller holds mu.
+// noteDrained closes the channel drained once the proposer is closed and has no open proposals. The caller holds mu.
 func (q *proposer) noteDrained() {
 	if !q.closed || len(q.open) > 0 {
 		return

@@ -27,15 +27,15 @@ type shell struct {
 	applied   appliedIndex
 	metrics   *metrics
 	halted    atomic.Bool
-	// saveVersion stores the cluster version on disk, and version is the value that it stored last. unsupported is why a snapshot
-	// of another version was refused. refused is why the newest snapshot was refused, for any reason.
+	// saveVersion stores the cluster version on disk, and the field version is the value that it stored last. The field unsupported
+	// says why a snapshot of another version was refused. The field refused says why the newest snapshot was refused, for any
+	// reason.
 	saveVersion func(v uint32) error
 	version     uint32
 	unsupported error
 	refused     error
 
-	// running is set when Raft is up: restores before it come from this node's
-	// own disk and are not installs.
+	// running is set once Raft is up. Restores before that come from this node's own disk, and do not count as installs.
 	running  atomic.Bool
 	installs struct {
 		index uint64

@@ -20,12 +20,12 @@ func (n *Node) AppliedIndex() uint64 {
 	return index
 }
 
-// WaitApplied returns when the state machine has seen everything up to index:
-// one from [Future.Wait], from AppliedIndex on any node, or a commit index.
+// WaitApplied returns when the state machine has seen everything up to an index. The index may come from [Future.Wait], from
+// AppliedIndex on any node, or be a commit index.
 //
 // # Errors
 //
-// ErrTimeout when ctx ends, ErrShutdown, ErrHalted.
+// It may return ErrTimeout when ctx ends, ErrShutdown or ErrHalted.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 	var poll *time.Ticker
 	for {
@@ -56,7 +56,7 @@ func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 //
 // # Errors
 //
-// ErrTimeout when ctx ends, ErrShutdown, ErrHalted.
+// It may return ErrTimeout when ctx ends, ErrShutdown or ErrHalted.
 func (n *Node) CatchUp(ctx context.Context) error {
 	for {
 		err := n.catchUpOnce(ctx)
@@ -88,8 +88,8 @@ func (n *Node) catchUpOnce(ctx context.Context) error {
 	return n.WaitApplied(ctx, h.Applied)
 }
 
-// onlyInternalAfter reports whether the entries after applied, up to index, are all committed and none of them is meant for the
-// state machine.
+// onlyInternalAfter reports whether the entries after the applied index, up to the given index, are all committed and none of them
+// is meant for the state machine.
 func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 	if n.raft.AppliedIndex() < index {
 		return false
@@ -115,9 +115,8 @@ func (n *Node) onlyInternalAfter(applied, index uint64) bool {
 //
 // # Errors
 //
-// ErrNotLeader, ErrLeadershipLost, ErrTimeout, ErrShutdown, ErrHalted. Nothing
-// is written for a read except once in a term, so any of them can be tried
-// again.
+// It may return ErrNotLeader, ErrLeadershipLost, ErrTimeout, ErrShutdown or ErrHalted. A read writes to the log at most once in a
+// term, so the call can be retried after any of these errors.
 func (n *Node) Barrier(ctx context.Context) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -142,8 +141,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return n.WaitApplied(ctx, commit)
 }
 
-// confirmLeadership returns when a majority accepted a message of this leader
-// and term that was sent at or after asked.
+// confirmLeadership returns when a majority accepted a message of this leader and term that was sent at or after the given time.
 func (n *Node) confirmLeadership(ctx context.Context, term uint64, asked time.Time) error {
 	for {
 		// VerifyLeader sends heartbeats at once, and finds a newer leader.

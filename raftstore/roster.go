@@ -62,8 +62,8 @@ type Peer struct {
 //
 // # Errors
 //
-// ErrPeerUnreachable if nothing answers, or something other than a peer port. ErrRemoved if a node answers that was removed from
-// its cluster.
+// It returns ErrPeerUnreachable if nothing answers, or if something other than a peer port answers. It returns ErrRemoved if the
+// node that answers was removed from its cluster.
 func (n *Node) LookUp(ctx context.Context, address string) (Peer, error) {
 	h, err := n.port.askHello(ctx, "", address)
 	if err != nil {
@@ -72,8 +72,7 @@ func (n *Node) LookUp(ctx context.Context, address string) (Peer, error) {
 	return Peer{ID: h.NodeID, Name: h.Name, ClusterID: h.ClusterID}, nil
 }
 
-// asUnreachable adds ErrPeerUnreachable to an error of a dial, unless a node
-// answered and said why not.
+// asUnreachable adds ErrPeerUnreachable to an error of a dial, unless a node answered and gave a reason for its refusal.
 func asUnreachable(err error) error {
 	for _, said := range []error{ErrRemoved, ErrWrongNode, ErrWrongCluster, ErrClusterVersion, ErrShutdown} {
 		if errors.Is(err, said) {
@@ -142,7 +141,7 @@ func (n *Node) QuorumWithout(ctx context.Context, id string) (left Quorum, answe
 //
 // # Errors
 //
-// ErrUnknownMember, even if the reason is that several members have the name.
+// It returns ErrUnknownMember if no member matches, and also if several members have the name.
 func (n *Node) FindMember(nameOrID string, names func(id string) string) (Member, error) {
 	var found, all []string
 	var member Member

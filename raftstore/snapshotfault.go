@@ -37,8 +37,8 @@ func (f *snapshotFault) Error() string {
 func (f *snapshotFault) Unwrap() error { return f.err }
 
 // explainStart adds the damaged file and position to the library's error, which only says that its snapshots could not be loaded.
-// It rereads them all, which is acceptable for a node that fails to start anyway. refused is why the state machine refused a
-// snapshot.
+// It rereads them all, which is acceptable for a node that fails to start anyway. The parameter refused says why the state machine
+// refused a snapshot.
 func explainStart(dataDir, clusterID string, refused, err error) error {
 	fault := findFault(filepath.Join(dataDir, snapshotsDir), clusterID)
 	switch {

@@ -12,8 +12,8 @@ type Entry struct {
 	Term uint64
 	// Type says which command Payload is. Zero is never used.
 	Type uint32
-	// Payload is the command, at most [MaxRarePayload] bytes. It must not be
-	// changed or kept after ApplyBatch returns without a copy.
+	// Payload is the command, at most [MaxRarePayload] bytes. It must not be changed, and must be copied if it is kept after
+	// ApplyBatch returns.
 	Payload []byte
 }
 
@@ -52,9 +52,8 @@ type StateMachine interface {
 	//
 	// # Consistency
 	//
-	// It builds the new state aside and swaps it in last, after r returned
-	// io.EOF: r returns another error in its place when the stream is cut short
-	// or damaged.
+	// It builds the new state aside and swaps it in last, after r returned io.EOF. The reader r returns a different error if the
+	// stream is cut short or damaged.
 	//
 	// # Errors
 	//

@@ -76,9 +76,8 @@ func (s *Store) ClusterVersion() uint32 { return s.fsm.ClusterVersion() }
 // Versions returns the cluster versions that this node supports.
 func (s *Store) Versions() coordinator.Versions { return s.cfg.Versions }
 
-// Read runs fn on this node's state with nothing applied meanwhile. fn must be
-// short and keep nothing. The state may lag behind the leader's; see
-// [Node.WaitApplied] and [Node.Barrier].
+// Read runs fn on this node's state while no entry is applied. fn must be short and keep nothing. The state may lag behind the
+// leader's; see [Node.WaitApplied] and [Node.Barrier].
 func (s *Store) Read(fn func(view *coordinator.View, k *keyed.Store)) { s.fsm.read(fn) }
 
 // Watch returns a channel that receives a value after each change of a job, or of any job if the id is empty. Flushes do not count as changes.

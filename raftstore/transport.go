@@ -19,7 +19,7 @@ type raftStream struct {
 	port *peerPort
 }
 
-// Dial implements raft.StreamLayer. The address is one of joinTarget.
+// Dial implements raft.StreamLayer. The address is a result of joinTarget.
 func (s raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -236,8 +236,8 @@ func boundCommit(args *raft.AppendEntriesRequest) {
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 }
 
-// boundEntries shortens a message that is larger than maxAppendBytes. The library looks
-// at what the message has after it was sent, and sends the rest with the next ones.
+// boundEntries shortens a message that is larger than maxAppendBytes. After sending, the library checks which entries the message
+// held, and sends the rest in later messages.
 func boundEntries(args *raft.AppendEntriesRequest) {
 	bytes := 0
 	for i, l := range args.Entries {

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// diskEvery is how often the files of jobs are measured while no writer asks for it, and diskPause the least
-	// time between two measurements.
+	// diskEvery is how often the files of jobs are measured when no writer asks for a measurement, and diskPause is the least time
+	// between two measurements.
 	diskEvery, diskPause = 5 * time.Second, 50 * time.Millisecond
 	// diskWarnEvery is how often the warning is repeated for the same job.
 	diskWarnEvery = time.Minute

@@ -21,7 +21,7 @@ type progress struct {
 	leader string
 	// reports counts them.
 	reports int
-	// before and last are indexes that the leader had applied.
+	// The fields before and last are indexes that the leader had applied.
 	before, last uint64
 }
 
@@ -68,7 +68,8 @@ func (s *Server) Alive() error {
 // there.
 const startPatience = 5 * time.Second
 
-// AwaitsOthers reports whether this node has been without a leader since it started, for so long that the other nodes must be down.
+// AwaitsOthers reports whether this node has been without a leader since it started, for so long that the other nodes are probably
+// down.
 func (s *Server) AwaitsOthers() bool {
 	since, leaderless := s.silence()
 	return leaderless && !s.led.Load() && since > startPatience && s.Alive() == nil && s.ctx.Err() == nil && !s.sessions.IsDraining() && s.node.Membership() == raftstore.IsMember

@@ -30,7 +30,8 @@ const (
 	pingAfter, pingTimeout = 30 * time.Second, 10 * time.Second
 	// leastPing is how often a client may ping.
 	leastPing = 5 * time.Second
-	// maxAnswerBytes is for the answers of the simple mode. It has room for a value of state of 16 MiB, beside a full message.
+	// maxAnswerBytes is for the answers of the simple mode. It has room for a value of state of 16 MiB, in addition to a full
+	// message.
 	maxAnswerBytes = 16<<20 + link.MaxMessageBytes
 	// maxSendBytes is for the calls of the simple mode. All other messages keep within link.MaxMessageBytes.
 	maxSendBytes = 64 << 20

@@ -115,8 +115,7 @@ func (s *Server) listed() bool {
 	return false
 }
 
-// confirmRemoved asks the other members. Only a leader that has proved that it
-// leads knows.
+// confirmRemoved asks the other members whether this node was removed. Only a leader that has proved its leadership can know that.
 func (s *Server) confirmRemoved(ctx context.Context) bool {
 	for _, m := range s.node.Members() {
 		if m.ID == s.node.ID() {

@@ -25,7 +25,7 @@ const (
 // memoryWatch keeps a node within its memory budget: it accounts for the state in the log, warns when the budget is nearly used up, and
 // suspends the jobs that do not fit. Whatever else holds memory keeps its own account.
 type memoryWatch struct {
-	// inLog has an account for each job on the memory backend, as of the log index measured.
+	// inLog has an account for each job on the memory backend, as of the log index in the field measured.
 	inLog    map[string]*budget.Account
 	measured uint64
 	// warning is set while the budget is nearly used up.
@@ -92,7 +92,7 @@ func (s *Server) measureLog() {
 		}
 		w.inLog[job].SetRunning(runs[job])
 	}
-	for job, n := range bytes { // now that the budget knows of each job whether it runs
+	for job, n := range bytes { // the budget now knows for each job whether it runs
 		w.inLog[job].Set(n)
 	}
 }

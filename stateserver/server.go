@@ -119,13 +119,13 @@ type Server struct {
 	// lost.
 	incarnation string
 
-	// sessions are the operator streams of this node, which operators serves.
+	// sessions holds the operator streams of this node. The service in the field operators serves them.
 	sessions  *stream.Sessions
 	operators *stream.Service
 	// directories are the jobs' directories in checkpoint storage, and states are the backends' working states on hosts.
 	directories *jobfiles.Directories
 	states      *hosting.States
-	// spools keep output until a checkpoint covers it, and publishers then write it to Kafka.
+	// The spools keep output until a checkpoint covers it, and the publishers then write it to Kafka.
 	spools     *output.Spools
 	publishers *output.Publishers
 	// exchange moves records between subtasks.
@@ -144,7 +144,7 @@ type Server struct {
 	// tracer is nil if tracing is off.
 	tracer *tracing.Tracer
 
-	// local serves the same services as public, to localConn.
+	// The server local offers the same services as the public one, over localConn.
 	public, internal, local *grpc.Server
 	localConn               *access.Local
 	gate                    *intake.Gate

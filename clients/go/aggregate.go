@@ -31,23 +31,25 @@ func Average[IN Number]() AggregateFunction[IN, Mean, float64] {
 	return AverageOf(func(v IN) IN { return v })
 }
 
-// SumOf returns a function that adds the numbers which value extracts from the elements of a stream.
+// SumOf returns a function that sums a number taken from each element of a stream. The function value extracts that number.
 func SumOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, N, N] {
 	return aggregate.SumOf(value)
 }
 
-// MinOf returns a function that keeps the smallest of the numbers which value extracts from the elements of a stream.
+// MinOf returns a function that keeps the minimum of a number taken from each element of a stream. The function value extracts that
+// number.
 func MinOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, N, N] {
 	return aggregate.MinOf(value)
 }
 
-// MaxOf returns a function that keeps the largest of the numbers which value extracts from the elements of a stream.
+// MaxOf returns a function that keeps the maximum of a number taken from each element of a stream. The function value extracts that
+// number.
 func MaxOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, N, N] {
 	return aggregate.MaxOf(value)
 }
 
-// AverageOf returns a function that computes the arithmetic mean of the numbers which value extracts from the elements of a
-// stream.
+// AverageOf returns a function that computes the arithmetic mean of a number taken from each element of a stream. The function
+// value extracts that number.
 func AverageOf[IN any, N Number](value func(IN) N) AggregateFunction[IN, Mean, float64] {
 	return aggregate.AverageOf[Mean](value)
 }

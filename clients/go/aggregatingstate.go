@@ -70,7 +70,7 @@ func (s *AggregatingState[IN, ACC, OUT]) Add(v IN) error {
 	return s.value.Put(s.fn.Add(v, acc))
 }
 
-// Get returns the result for the current key. found is false if no value has been added.
+// Get returns the result for the current key. The result found is false if no value has been added.
 func (s *AggregatingState[IN, ACC, OUT]) Get() (result OUT, found bool, err error) {
 	acc, found, err := s.value.Get()
 	if err != nil || !found {

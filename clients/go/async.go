@@ -23,9 +23,9 @@ type AsyncOptions struct {
 	RetryIf func(error) bool
 }
 
-// MapAsync is like [Map] for a function that waits for another system. It calls fn for many values concurrently, and emits the results
-// in the order of the values. An error or a timeout is a record that fails: see [RecordErrorAction]. After a restart, fn is called again
-// for the values since the last checkpoint.
+// MapAsync is like [Map] for a function that waits for another system. It calls fn for many values concurrently, and emits the
+// results in the order of the values. After an error or a timeout, the record counts as failed: see [RecordErrorAction]. After a
+// restart, fn is called again for the values since the last checkpoint.
 //
 // fn has no state, and should return when its context ends. On a keyed stream, all values of a key go to the same subtask, which helps
 // [Cached]. The operator starts a new chain, so IN must be a type that can be sent between subtasks: see [DataStream.Returns].
@@ -41,7 +41,7 @@ func MapAsync[IN, OUT any](s Stream[IN], uid string, fn func(context.Context, IN
 	})}
 }
 
-// within returns the result of call, or an error after a timeout, even if call ignores its context.
+// The function within returns the result of a call, or an error after a timeout, even if the call ignores its context.
 func within[T any](ctx context.Context, timeout time.Duration, call func(context.Context) (T, error)) (none T, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -31,7 +31,7 @@ func GetBroadcastState[K Key, V any](ctx RuntimeContext, d BroadcastStateDescrip
 	return &BroadcastState[K, V]{s}, nil
 }
 
-// Get returns the value for key. found is false if the map does not contain key.
+// Get returns the value for a key. The result found is false if the map does not contain the key.
 func (s *BroadcastState[K, V]) Get(key K) (value V, found bool, err error) { return s.state.Get(key) }
 
 // Contains reports whether the map contains key.

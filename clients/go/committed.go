@@ -46,9 +46,9 @@ func (b Committed[T]) Reject(i int, reason string) {
 	}
 }
 
-// SinkCommitted calls write with each batch of the stream's values once their checkpoint has completed. One process of the job gets
-// all batches, one at a time and in order. A batch is redelivered until write returns nil, and may be redelivered after a crash, so
-// a target that recognizes [Committed.ID] gets each value exactly once.
+// SinkCommitted calls the function write with each batch of the stream's values once their checkpoint has completed. One process of
+// the job gets all batches, one at a time and in order. A batch is redelivered until that function returns nil, and may be
+// redelivered after a crash, so a target that recognizes [Committed.ID] gets each value exactly once.
 //
 // Values wait in the cluster in the encoding of [ToRow], so only their exported fields arrive. The job takes a checkpoint every 10
 // seconds unless it sets an interval.
@@ -67,7 +67,7 @@ func SinkCommitted[T any](s *DataStream[T], uid string, write func(context.Conte
 	}
 }
 
-// deliver calls write with one batch, and returns the values that it has rejected.
+// deliver calls the function write with one batch, and returns the values that it has rejected.
 func deliver[T any](ctx context.Context, m *simplev1.DeliverResponse, write func(context.Context, Committed[T]) error) ([]*simplev1.Rejection, error) {
 	records := m.GetRecords()
 	b := Committed[T]{ID: m.GetId(), Sink: m.GetSink(), Position: m.GetPosition(), Timestamps: records.GetTimestamps(), offsets: records.GetOffsets()}

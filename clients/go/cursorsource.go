@@ -17,8 +17,8 @@ import (
 // all values of a page together with its cursor, or neither. Each value therefore counts exactly once, provided that reading from a
 // cursor again returns the values after it.
 type CursorSource[T any] struct {
-	// Read returns the values after a cursor, which is empty at the beginning. limit says how many values the job would like. Calls for
-	// different splits may be concurrent. An error restarts the job.
+	// Read returns the values after a cursor, which is empty at the beginning. The parameter limit says how many values the job
+	// would like. Calls for different splits may be concurrent. An error restarts the job.
 	Read func(ctx context.Context, split, cursor string, limit int) (Page[T], error)
 	// Splits returns the names of the parts that can be read independently: 1 to 1,000, of up to 128 bytes each. After an error it is
 	// called again. If Splits is nil, there is one split, named "all".

@@ -9,7 +9,7 @@ import (
 // JoinFunction combines two values that a join has matched. Create one with [InnerJoin] or [LeftJoin].
 type JoinFunction[L, R, OUT any] struct{ pair window.Pairing[L, R, OUT] }
 
-// InnerJoin returns a JoinFunction that calls join for each matching pair.
+// InnerJoin returns a JoinFunction that calls the function join for each matching pair.
 func InnerJoin[L, R, OUT any](join func(left L, right R) (OUT, error)) JoinFunction[L, R, OUT] {
 	var f JoinFunction[L, R, OUT]
 	if join != nil {
@@ -18,8 +18,8 @@ func InnerJoin[L, R, OUT any](join func(left L, right R) (OUT, error)) JoinFunct
 	return f
 }
 
-// LeftJoin returns a JoinFunction that calls join for each matching pair. For a left value without a match, it calls join with a
-// nil right value once no match can arrive anymore.
+// LeftJoin returns a JoinFunction that calls the function join for each matching pair. For a left value without a match, it calls
+// that function with a nil right value once no match can arrive anymore.
 func LeftJoin[L, R, OUT any](join func(left L, right *R) (OUT, error)) JoinFunction[L, R, OUT] {
 	return JoinFunction[L, R, OUT]{window.Pairing[L, R, OUT]{Join: join, LeftOuter: true}}
 }
@@ -35,7 +35,7 @@ func WindowJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStrea
 // example, with an Upper of 15 minutes a payment matches an order that is up to 15 minutes older.
 type Interval struct{ Lower, Upper time.Duration }
 
-// IntervalJoin matches values that have the same key and whose timestamps differ by no more than interval allows. A pair is
+// IntervalJoin matches values that have the same key and whose timestamps differ by no more than the interval allows. A pair is
 // emitted as soon as both values have arrived. Each value is stored for as long as a match can still arrive.
 func IntervalJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], right *KeyedStream[K, R], uid string, interval Interval, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	fn := window.NewIntervalJoin[K](left.keyed.Base.Graph, uid, interval.Lower, interval.Upper, join.pair)

@@ -32,7 +32,7 @@ func GetMapState[K Key, V any](ctx RuntimeContext, d MapStateDescriptor[K, V]) (
 	return &MapState[K, V]{s}, nil
 }
 
-// Get returns the value for key. found is false if the map does not contain key.
+// Get returns the value for a key. The result found is false if the map does not contain the key.
 func (s *MapState[K, V]) Get(key K) (value V, found bool, err error) { return s.state.Get(key) }
 
 // Contains reports whether the map contains key.
@@ -90,9 +90,9 @@ func (d MapStateDescriptor[K, V]) spec() state.Spec[V] {
 	return state.Spec[V]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }
 
-// Prefetch speeds up reads from large maps. entry returns the map key that the function will read for a value of the stream, so
-// that the entries for many values can be fetched together. Results do not change. Call Prefetch in Open; entry must have no side
-// effects.
+// Prefetch speeds up reads from large maps. The function entry returns the map key that the function will read for a value of the
+// stream, so that the entries for many values can be fetched together. Results do not change. Call Prefetch in Open. The function
+// entry must have no side effects.
 func Prefetch[IN any, K Key, V any](s *MapState[K, V], entry func(v IN) K) {
 	s.state.Prefetch(func(v any) (key K, ok bool) {
 		in, ok := v.(IN)

@@ -40,8 +40,8 @@ func (g MetricGroup) name(name string) probe.Name {
 // Counter returns a counter.
 func (g MetricGroup) Counter(name string) Counter { return Counter{g.registry.Counter(g.name(name))} }
 
-// Gauge registers a gauge that reports the result of value. That function is called about twice a second between two records, so it
-// may read the function's fields, but no keyed state.
+// Gauge registers a gauge that reports the result of the function value. That function is called about twice a second between two
+// records, so it may read the function's fields, but no keyed state.
 func (g MetricGroup) Gauge(name string, value func() float64) { g.registry.Gauge(g.name(name), value) }
 
 // Histogram returns a histogram whose buckets have these upper bounds. By default they are 0.001, 0.002, 0.005, 0.01 and so on up to

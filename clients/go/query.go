@@ -62,7 +62,8 @@ type ValueDescriptor[T any] interface {
 	Stored() (stored.State[T], error)
 }
 
-// QueryValue returns a query for a state with one value for each key. operator is the uid of the operator that declares d.
+// QueryValue returns a query for a state with one value for each key. The parameter operator is the uid of the operator that
+// declares d.
 //
 //	totals := holdfast.QueryValue[int64](client, "shop", "customers", total)
 //	entry, err := totals.Get(ctx, 7)
@@ -174,8 +175,8 @@ func (q StateQuery[K, V]) GetMany(ctx context.Context, keys ...K) ([]QueryEntry[
 	return entries, err
 }
 
-// Page returns up to size entries, and the token of the next page. The token is "" for the first page and after the last one. A size of
-// 0 means 1,000. A large list or map may continue on the next page, under the same key.
+// Page returns up to the given number of entries (size), and the token of the next page. The token is "" for the first page and
+// after the last one. A size of 0 means 1,000. A large list or map may continue on the next page, under the same key.
 func (q StateQuery[K, V]) Page(ctx context.Context, token string, size uint32) (entries []QueryEntry[K, V], next string, err error) {
 	return q.send(ctx, &simplev1.QueryRequest{PageToken: token, PageSize: size})
 }

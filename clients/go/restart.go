@@ -26,13 +26,13 @@ func (r restartStrategy) restartStrategy() *holdfastv1.RestartStrategy { return 
 // NoRestart returns a strategy that fails the job at its first failure.
 func NoRestart() RestartStrategy { return restartStrategy{p: job.NoRestart()} }
 
-// FixedDelayRestart returns a strategy that restarts the job at most attempts times, each time after delay.
+// FixedDelayRestart returns a strategy that restarts the job at most the given number of times, each time after the given delay.
 func FixedDelayRestart(attempts uint32, delay time.Duration) RestartStrategy {
 	return restartStrategy{job.FixedDelay(attempts, delay), notNegative("the delay of FixedDelayRestart", delay)}
 }
 
-// FailureRateRestart returns a strategy that restarts the job after delay, until more than maxFailures failures occur within one
-// interval.
+// FailureRateRestart returns a strategy that restarts the job after the given delay, until more than maxFailures failures occur
+// within one interval.
 func FailureRateRestart(maxFailures uint32, interval, delay time.Duration) RestartStrategy {
 	problem := errors.Join(notNegative("the interval of FailureRateRestart", interval), notNegative("the delay of FailureRateRestart", delay))
 	return restartStrategy{job.FailureRate(maxFailures, interval, delay), problem}

@@ -32,7 +32,7 @@ func ToRow[T any](value T, r *sink.Record) (err error) {
 	return err
 }
 
-// ToDelete is the [Serializer] for the deletion of a row in a sink with a key. key has the key columns.
+// ToDelete is the [Serializer] for the deletion of a row in a sink with a key. The argument key has the key columns.
 func ToDelete[K any](key K, r *sink.Record) (err error) {
 	r.Value = nil
 	r.Key, err = rowcodec.Append(nil, key)
@@ -92,7 +92,8 @@ type Change[T any] struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
-// ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. key returns the primary key of a row.
+// ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. The function key returns the primary key of a
+// row.
 //
 // A field that an update leaves out keeps its former value, if it is an [Optional] or the row is a map. Any other field becomes zero.
 func ChangesAsTable[K Key, T any](changes *DataStream[Change[T]], uid string, key func(T) K) *DataStream[TableRow[K, T]] {

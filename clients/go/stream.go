@@ -63,8 +63,8 @@ func (s *KeyedStream[K, T]) input() chain.Input[T] { return s.keyed }
 // ThroughTopic is a topic between two parts of a job, for [KeyedStream.Through]. Create one with kafka.NewTopic.
 type ThroughTopic interface {
 	Name() string
-	// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once ended returns true,
-	// the source stops at the end of the topic.
+	// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once the function
+	// ended returns true, the source stops at the end of the topic.
 	Source(parallelism func() int, ended func() bool) source.Source
 	// Sink returns a sink that writes all records with the same key to the same partition.
 	Sink(sink.DeliveryGuarantee) sink.Sink

@@ -56,12 +56,12 @@ func (s *TimerService) CurrentProcessingTime() int64 { return s.timers.CurrentPr
 // Timestamp returns the timestamp of the current record or timer, or 0 if the record has none.
 func (s *TimerService) Timestamp() int64 { return s.timers.Timestamp() }
 
-// RegisterEventTimeTimer sets a timer for the current key that fires when the watermark reaches time.
+// RegisterEventTimeTimer sets a timer for the current key that fires when the watermark reaches the given time.
 func (s *TimerService) RegisterEventTimeTimer(time int64) error {
 	return s.timers.RegisterEventTimeTimer(time)
 }
 
-// RegisterProcessingTimeTimer sets a timer for the current key that fires when the node's clock reaches time.
+// RegisterProcessingTimeTimer sets a timer for the current key that fires when the node's clock reaches the given time.
 func (s *TimerService) RegisterProcessingTimeTimer(time int64) error {
 	return s.timers.RegisterProcessingTimeTimer(time)
 }

@@ -33,8 +33,8 @@ func TumblingEventTimeWindows(size time.Duration) WindowAssigner {
 	return SlidingEventTimeWindows(size, size)
 }
 
-// SlidingEventTimeWindows returns windows of a fixed size that start every slide. A value belongs to every window that contains
-// its timestamp.
+// SlidingEventTimeWindows returns windows of a fixed size that start at intervals of the given slide. A value belongs to every
+// window that contains its timestamp.
 func SlidingEventTimeWindows(size, slide time.Duration) WindowAssigner {
 	return WindowAssigner{window.Sliding(size, slide, false)}
 }
@@ -50,8 +50,9 @@ const (
 	Year    CalendarUnit = 12
 )
 
-// CalendarWindows returns a window of event time for each week, month, quarter or year, in UTC or in the zone of [WindowAssigner.In].
-// An offset shifts them on the zone's clock: weeks by any duration, and the others by less than 28 days into the future.
+// CalendarWindows returns a window of event time for each week, month, quarter or year, in UTC or in the zone of
+// [WindowAssigner.In]. An offset shifts the windows on the zone's clock. Weeks may be shifted by any duration, and the other units
+// only forward, by less than 28 days.
 func CalendarWindows(unit CalendarUnit) WindowAssigner {
 	if unit == Week {
 		return WindowAssigner{window.Weeks()}
@@ -79,12 +80,12 @@ func ProcessingTimeSessionWindows(gap time.Duration) WindowAssigner {
 	return WindowAssigner{window.Sessions(gap, true)}
 }
 
-// CountWindows returns windows that each hold size values of a key. A window that is incomplete when the stream ends has no
-// result.
+// CountWindows returns windows that each hold the given number of a key's values. A window that is incomplete when the stream ends
+// has no result.
 func CountWindows(size int) WindowAssigner { return SlidingCountWindows(size, size) }
 
-// SlidingCountWindows returns windows with the last size values of a key, one after every slide values. The first windows of a key
-// may have fewer values.
+// SlidingCountWindows returns overlapping count windows. The parameter size is how many of a key's newest values a window holds,
+// and the parameter slide is the number of values between two windows. The first windows of a key may have fewer values.
 func SlidingCountWindows(size, slide int) WindowAssigner {
 	return WindowAssigner{window.Counted(size, slide)}
 }

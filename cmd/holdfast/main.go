@@ -10,7 +10,8 @@ import (
 )
 
 func main() {
-	// A panic in a command's own goroutine prints one line. This keeps panics elsewhere from printing stacks too.
+	// A panic in a command's own goroutine prints one line. This setting also suppresses the stack trace of a panic in any other
+	// goroutine.
 	debug.SetTraceback("none")
 	os.Exit(int(cli.Main(os.Args[1:], os.Stdout, os.Stderr)))
 }

@@ -15,9 +15,9 @@ import (
 type agentWatch struct {
 	heard map[string]time.Time
 	held  time.Time // zero: nothing is held up
-	// beside holds the streams that were connected to agents, by instance id.
+	// The field beside holds the streams that were connected to agents, by instance id.
 	beside map[string]beside
-	// back holds the time when the leader first saw each agent process, by node id and incarnation.
+	// The field back holds the time when the leader first saw each agent process, by node id and incarnation.
 	back map[string]time.Time
 }
 
@@ -95,11 +95,11 @@ func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 // and they move back when it returns. Otherwise every upgrade of the agents would leave all streams on the voters. The temporary
 // hosts learn which agent each stream belongs to, and report that to the next leader.
 
-// beside records the agent that last hosted a stream.
+// A beside value records the agent that last hosted a stream.
 type beside struct {
 	// name is the agent's name. Its id may change when it restarts.
 	name string
-	// at is when any node last reported the stream. left is when the stream left its agent.
+	// The field at is when any node last reported the stream. The field left is when the stream left its agent.
 	at, left time.Time
 }
 

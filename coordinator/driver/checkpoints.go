@@ -145,7 +145,7 @@ func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimer
 }
 
 // endOfInput reports whether every running subtask has reached the end of its input. They all finish with the first checkpoint
-// whose id is greater than after.
+// whose id is greater than the result named after.
 func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok bool) {
 	ok = true
 	running := false
@@ -209,7 +209,7 @@ func (d *Driver) drain(now time.Time, view *coordinator.View, j *internalv1.Job,
 // drainRetry is the minimum time between two checkpoints that a job takes for a stopping node.
 const drainRetry = time.Second
 
-// ReportedFor is how long an attempt that reports each record waits for a checkpoint. Reporting is slow, and a checkpoint
+// ReportedFor is how long an attempt that reports each of its records waits for a checkpoint. Reporting is slow, and a checkpoint
 // ends it.
 const ReportedFor = 30 * time.Second
 

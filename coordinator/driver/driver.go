@@ -53,19 +53,20 @@ type Driver struct {
 	releases map[string]time.Time
 
 	reports  map[string]report     // by node
-	some     some                  // which rare entries the reports contain
+	some     some                  // the rare kinds of entries that the reports contain
 	lookAt   time.Time             // time of the next search for lost subtasks; zero means immediately
 	missing  map[string]time.Time  // by session: when it first went unreported
 	jobs     map[string]*jobTimers // by job id
 	there    map[string]*presence  // the processes seen of each generation, by job id
-	quotasAt time.Time             // when quotas are looked at next
+	quotasAt time.Time             // the time of the next check of the quotas
 	agents   agentWatch
 	spread   spread
 
 	processes knownProcesses
 }
 
-// some records which rare kinds of entries occur in any report, so that a step need not search for them once for every job.
+// The type some records which rare kinds of entries occur in any report, so that a step need not search for them once for every
+// job.
 type some struct{ exited, full, atEnd, draining bool }
 
 type report struct {

@@ -104,8 +104,8 @@ func (d *Driver) whole(now time.Time, view *coordinator.View, old, next *interna
 	return d.enough(now, view, next)
 }
 
-// mayBeWhole reports whether a candidate is whole if every report counts for the session timeout, as it does for a subtask that runs.
-// A busy host reports late. If each late report aborted the cut and restarted the wait for it, the candidate might never take over.
+// mayBeWhole is like whole, but treats every report as valid for the session timeout, as the driver does for running subtasks. A
+// busy host reports late. If each late report aborted the cut and restarted the wait for it, the candidate might never take over.
 func (d *Driver) mayBeWhole(now time.Time, view *coordinator.View, old, next *internalv1.Job) bool {
 	return d.whole(now.Add(d.cfg.NodeSilence-d.cfg.SessionTimeout), view, old, next)
 }

@@ -132,8 +132,8 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 	return out
 }
 
-// leftSilentHost reports whether an attempt has ended with a stream that its host cannot report on. A slot has one stream at a time, so
-// one that is elsewhere has left the host, and there is no need to wait for the session timeout.
+// leftSilentHost reports whether an attempt has ended with a stream that its host cannot report on. A slot has one stream at a
+// time, so a slot with a stream on another node has left the host, and there is no need to wait for the session timeout.
 func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool {
 	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
 }

@@ -69,7 +69,8 @@ func (d displacedSubtasks) of(view *coordinator.View, s *internalv1.OperatorStre
 	return nil
 }
 
-// nearestHost returns the node that has most files of a subtask, apart from its host. It returns nil for no subtask, or for little state.
+// nearestHost returns the node that has most files of a subtask, apart from its host. It returns nil if the subtask is nil or has
+// little state.
 func nearestHost(view *coordinator.View, st *internalv1.Subtask, hosts []*internalv1.Node) (nearest *internalv1.Node) {
 	if st == nil {
 		return nil

@@ -37,7 +37,8 @@ type share struct {
 	// largest is the running job that uses most.
 	largest      *internalv1.Job
 	largestBytes uint64
-	// held is the amount that suspended jobs use. suspended counts the suspended jobs that use a noticeable part of it.
+	// The field held is the amount that suspended jobs use. The field suspended counts the suspended jobs that use a noticeable
+	// part of it.
 	held      uint64
 	suspended int
 }

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// A subtask that changes its process begins a new attempt, and so does one that changes its node if its attempt is bound to its
+// A subtask that changes its process begins a new attempt. So does a subtask that changes its node, if its attempt is bound to its
 // stream. The driver plans such moves for a periodic checkpoint. The subtasks pause at its barrier and end when it completes
 // (drain.go). Then their streams change nodes, and the subtasks are assigned as planned. So no attempt is lost and no record is
 // processed again.
@@ -21,7 +21,8 @@ import (
 const (
 	// watchEvery is how often the driver looks for new processes of a job.
 	watchEvery = time.Second
-	// askAgain is when a stream that has not moved is asked a second time: the answer to its host's report may have been lost.
+	// askAgain is the delay before a stream that has not moved is asked a second time, because the answer to its host's report may
+	// have been lost.
 	askAgain = time.Second
 	// pauseSlack is how many more streams a node may have than another one before a job pauses only to spread its output or its exchange.
 	pauseSlack = 8
@@ -43,7 +44,7 @@ type balance struct {
 // plan says where subtasks continue after a checkpoint.
 type plan struct {
 	checkpoint uint64
-	// slots maps each subtask to the instance id of its new slot. to maps each moving slot to its new node.
+	// slots maps each subtask to the instance id of its new slot. The field to maps each moving slot to its new node.
 	slots map[uint64]string
 	to    map[string]*internalv1.Node
 	// busy records, for each slot that gains or loses a subtask, whether it will have a subtask afterwards.
@@ -203,7 +204,7 @@ func (d *Driver) returnToAgents(now time.Time, view *coordinator.View, b *balanc
 }
 
 // spreadOverNodes plans moves away from nodes that have too many streams. Once a region pauses for one of its streams, its other
-// streams move for any gain, so that fewer jobs have to pause.
+// streams move even for a small gain, so that fewer jobs have to pause.
 func (d *Driver) spreadOverNodes(now time.Time, view *coordinator.View, b *balance, places []place, p *plan) {
 	if !slices.ContainsFunc(places, func(x place) bool {
 		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)

@@ -32,7 +32,7 @@ type asked struct {
 type spread struct {
 	asked  map[string]asked     // by instance id
 	looked map[string]time.Time // by node
-	// excess is how many more streams with a subtask each node had than the emptiest one, if that was too many.
+	// excess holds, for each overloaded node, how many more busy streams it had than the emptiest node.
 	excess map[string]int
 	// hosts identifies the node processes that streams may move to, and since is when that set last changed.
 	hosts string
@@ -164,7 +164,8 @@ func (d *Driver) staying(now time.Time, free []standby) []standby {
 	return slices.DeleteFunc(free, func(s standby) bool { return d.onItsWay(now, s.OperatorStream, s.node) })
 }
 
-// graceOf returns how long the stream of a subtask may be missing. One that moves because it was asked to gets more time than one that broke.
+// graceOf returns how long the stream of a subtask may be missing. A stream that was asked to move gets more time than a stream
+// that broke.
 func (d *Driver) graceOf(now time.Time, ref coordinator.SubtaskRef) time.Duration {
 	if a, ok := d.spread.asked[ref.Subtask.InstanceId]; ok && now.Sub(a.at) < moveTime && coordinator.Resumable(ref) {
 		return max(moveTime, d.cfg.ReconnectGrace)
@@ -172,7 +173,8 @@ func (d *Driver) graceOf(now time.Time, ref coordinator.SubtaskRef) time.Duratio
 	return d.cfg.ReconnectGrace
 }
 
-// movable reports whether a stream may be asked to go at any time: it has no attempt, or one that its next stream resumes.
+// movable reports whether a stream may be asked to move at any time. That holds if the stream has no attempt, or if its next stream
+// can resume the attempt.
 func (d *Driver) movable(view *coordinator.View, node string, s *internalv1.OperatorStream) bool {
 	j := view.JobRecord(s.JobId)
 	if a, before := d.spread.asked[s.InstanceId]; before && a.to != node || !s.AcceptsMoves || s.EndOfInputToken != 0 ||

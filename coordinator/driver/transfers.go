@@ -18,7 +18,7 @@ import (
 type progress struct {
 	token, checkpoint uint64 // checkpoint is 0 for a restore
 	steps             uint64
-	at                time.Time // when steps last changed, or when this leader first looked
+	at                time.Time // when the count of steps last changed, or when this leader first looked
 }
 
 // transferOf returns what the host of a subtask has lately reported of its restore or upload, or nil.
@@ -72,8 +72,8 @@ func (d *Driver) uploadsProceed(now time.Time, j *internalv1.Job, t *jobTimers, 
 // leastRestorePatience is how long a restore may always be without progress, however short the checkpoint timeout is.
 const leastRestorePatience = time.Minute
 
-// stalledRestore proposes to end an attempt whose restore has made no progress for as long as the job
-// would wait for checkpoints: the timeout, once more for each failed checkpoint that it tolerates.
+// stalledRestore proposes to end an attempt whose restore has made no progress for as long as the job would wait for checkpoints.
+// That is one checkpoint timeout, plus one more for each failed checkpoint that the job tolerates.
 func (d *Driver) stalledRestore(now time.Time, j *internalv1.Job, t *jobTimers) (c *internalv1.Command) {
 	if !coordinator.OnHost(j) || !coordinator.CheckpointsEnabled(j) {
 		return nil

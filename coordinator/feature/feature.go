@@ -67,7 +67,7 @@ const (
 
 	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers
 	AutoBackend          Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves open
-	UserSnapshotFailures Feature = 10 // a checkpoint that user code has failed is an exception of the class USER, with its stack
+	UserSnapshotFailures Feature = 10 // a checkpoint failure in user code is recorded as an exception of the class USER, with its stack
 
 	Withdrawals     Feature = 11 // provisional results can be withdrawn
 	KeptWindows     Feature = 11 // the end of the input keeps windows for a next run, and late outputs follow data time

@@ -31,8 +31,8 @@ func checkpointsToFiles(s *holdfastv1.JobSpec) bool {
 	return s.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
-// ChooseBackend fills in the backend, and the key groups of a job that starts without state. continued is the job whose state it takes, or
-// nil. hasRocksDB says whether all nodes have that backend.
+// ChooseBackend fills in the backend, and the key groups of a job that starts without state. The parameter continued is the job
+// whose state it takes, or nil. hasRocksDB says whether all nodes have that backend.
 func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bool) {
 	// A node without a default directory must not move large state into the log.
 	if TakesDirectory(submitted) && !checkpointsToFiles(spec) && checkpointsToFiles(continued) && continued.StateBackend.Name == coordinator.RocksDBBackend {
@@ -64,8 +64,8 @@ func KeyGroupsBeside(others []*holdfastv1.Operator) uint32 {
 	return defaultMaxParallelism
 }
 
-// InheritKeyGroups gives each operator without a declared max parallelism that of its predecessor in was. An operator with more subtasks
-// gets more key groups, so that its state is refused later.
+// InheritKeyGroups gives each operator without a declared max parallelism the max parallelism that it had in the earlier job. An
+// operator that has more subtasks than that gets more key groups, and a later check then refuses its state.
 func InheritKeyGroups(spec, submitted *holdfastv1.JobSpec, was []*holdfastv1.Operator) {
 	for i, o := range spec.Operators {
 		if submitted.Operators[i].MaxParallelism != 0 {
@@ -95,7 +95,7 @@ func WithDefaultsOf(spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, other
 	return spec
 }
 
-// mayBeDefault reports whether this or an earlier release gives a job's backend to a program that names none.
+// mayBeDefault reports whether a job's backend is one that this or an earlier release chooses when a program names no backend.
 func mayBeDefault(s *holdfastv1.JobSpec) bool {
 	if b := s.StateBackend; b.Name == coordinator.MemoryBackend {
 		return b.MemoryMaxSize == 0 || b.MemoryMaxSize == defaultMemoryMaxSize

@@ -90,8 +90,8 @@ func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	return s
 }
 
-// DropUnrestored removes the states that a program declares only in order to convert them, unless the previous operators have them. dropped
-// lists the states that the program leaves behind, as in SubmitRequest.
+// DropUnrestored removes the states that a program declares only in order to convert them, unless the previous operators have them.
+// The parameter dropped lists the states that the program leaves behind, as in SubmitRequest.
 func DropUnrestored(s *holdfastv1.JobSpec, before []*holdfastv1.Operator, dropped []string) {
 	restored := map[string]bool{}
 	for _, o := range before {

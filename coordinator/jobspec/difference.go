@@ -16,10 +16,9 @@ import (
 // Limits on how many differences are shown, and on the length of each value.
 const maxDifferences, maxShownValue = 8, 64
 
-// Difference names the properties in which a submitted specification differs
-// from that of the job that runs, each with both values: "checkpoint.interval_ms is
-// 1000, but in the submitted job it is 5000". The order is that of the proto file, and of names in a
-// map.
+// Difference names the properties in which a submitted specification differs from that of the job that runs, each with both values:
+// "checkpoint.interval_ms is 1000, but in the submitted job it is 5000". Fields are listed in the order of the proto file, and map
+// entries in the order of their names.
 func Difference(running, submitted *holdfastv1.JobSpec) string {
 	d := &differences{}
 	a, b := proto.CloneOf(running), proto.CloneOf(submitted)

@@ -10,8 +10,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// since maps the full proto name of a specification field or enum value to the feature that introduced it. Everything else has
-// existed since cluster version 1.
+// The map since gives, for the full proto name of a specification field or enum value, the feature that introduced it. Everything
+// else has existed since cluster version 1.
 var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.OperatorInput.key_type":            feature.DeclaredKeyTypes,
 	"holdfast.v1.StateDescriptor.migrates":          feature.StateMigration,
@@ -64,7 +64,7 @@ func checkSince(s *holdfastv1.JobSpec, version uint32) (refused *holdfastv1.Erro
 	return refused
 }
 
-// walk visits a message and those in it. No specification has messages in a map.
+// walk visits a message and the messages nested in it. No specification has messages in a map.
 func walk(m protoreflect.Message, visit func(protoreflect.Message)) {
 	visit(m)
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {

@@ -58,8 +58,8 @@ func SameKeys(a, b string) bool {
 	return a == b || text(a) && text(b)
 }
 
-// CheckKeyType refuses a job whose keys would not find their state in a snapshot. was is the key type in the snapshot, or "" if that is
-// unknown.
+// CheckKeyType refuses a job whose keys would not find their state in a snapshot. The parameter was holds the key type in the
+// snapshot, or "" if that is unknown.
 func CheckKeyType(was string, job *holdfastv1.Operator) *holdfastv1.Error {
 	now := KeyType(job)
 	if was == "" || now == "" || SameKeys(was, now) {

@@ -19,8 +19,9 @@ type Running struct {
 	Splits map[string]uint32
 }
 
-// Rescale sets the parallelism of an operator and of those chained to it or, without an operator, of all that use the program's default
-// parallelism. 0 restores the declared value. It returns all overrides that the job then has.
+// Rescale sets the parallelism of an operator and of the operators chained to it. If no operator is named, it applies to all
+// operators that use the program's default parallelism. A parallelism of 0 restores the declared value. Rescale returns all
+// overrides that the job has afterwards.
 func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.ParallelismOverride, *holdfastv1.Error) {
 	declared := coordinator.Declared(j.Spec, j.Overrides)
 	wanted, e := j.wanted(declared, uid)
@@ -91,7 +92,7 @@ func (j Running) mayHave(declared *holdfastv1.JobSpec, o *holdfastv1.Operator, p
 	return nil
 }
 
-// KeepMaxParallelism gives each operator without a declared max parallelism the one that its state has in the running job.
+// KeepMaxParallelism gives each operator without a declared max parallelism the max parallelism of its state in the running job.
 func KeepMaxParallelism(spec, submitted, running *holdfastv1.JobSpec) *holdfastv1.Error {
 	was := map[string]*holdfastv1.Operator{}
 	for _, o := range running.GetOperators() {

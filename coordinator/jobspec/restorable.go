@@ -51,7 +51,8 @@ type Typed interface {
 	GetMigrates() []*holdfastv1.MigratedType
 }
 
-// Widens reports whether values of one type are converted to another automatically. Only int64 is, to the nearest float64.
+// Widens reports whether values of one type are converted to another automatically. The only such conversion is from int64 to the
+// nearest float64.
 func Widens(from, to string) bool { return from == "int64" && to == "float64" }
 
 // TypeOf returns the type that values of a version have, "" for a version that the descriptor does not know.

@@ -1,7 +1,7 @@
 // Package specv1 normalizes job specifications by the rules of cluster version 1, exactly as its first release did (commit
 // 7dd8138). Log entries of that version hold the specification as the program sent it, and every node must derive the same job from
-// it. This package must therefore never change, and must not depend on anything that can: neither tables generated from the protos
-// nor constants of other packages.
+// it. This package must therefore never change, and must not depend on anything that can change: neither tables generated from the
+// protos nor constants of other packages.
 package specv1
 
 import (
@@ -62,7 +62,8 @@ var (
 	schemes  = []string{"file", "s3", "hdfs"}
 )
 
-// Normalize returns a copy of a specification with defaults filled in. refused names the field that makes it invalid, or is "".
+// Normalize returns a copy of a specification with defaults filled in. The result refused names the field that makes it invalid, or
+// is "".
 func Normalize(in *holdfastv1.JobSpec) (out *holdfastv1.JobSpec, refused string) {
 	if in == nil {
 		return nil, "spec"

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Delay returns how long to wait after a failure, given the number of failures in a row before that one. The result lies between half and all
-// of the nominal delay, which starts at first and doubles up to most.
+// Delay returns how long to wait after a failure, given the number of failures in a row before that one. The result lies between
+// half and all of the nominal delay, which starts at the given first delay and doubles up to the given maximum.
 func Delay(first, most time.Duration, earlierFailures int) time.Duration {
 	nominal := most
 	if first <= most>>earlierFailures {
@@ -36,7 +36,7 @@ type Backoff struct {
 	failures    int
 }
 
-// New returns a Backoff whose nominal delay starts at first and doubles up to most.
+// New returns a Backoff whose nominal delay starts at the given first delay and doubles up to the given maximum.
 func New(first, most time.Duration) *Backoff { return &Backoff{first: first, most: most} }
 
 // Next counts a failure, and returns the delay before the next try.

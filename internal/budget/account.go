@@ -19,8 +19,8 @@ type Account struct {
 	idle bool
 }
 
-// Open opens an account for memory that is given back when the job is suspended. job is its id, or empty for memory that all jobs
-// share.
+// Open opens an account for memory that is given back when the job is suspended. The parameter job is the job's id, or empty for
+// memory that all jobs share.
 func (b *Budget) Open(job string, use Use) *Account { return b.open(&Account{job: job, use: use}) }
 
 // OpenKept opens an account for memory that stays in use when the job is suspended, such as the only copy of its state.
@@ -68,8 +68,9 @@ func (a *Account) Err() error {
 // leastRoom is the memory that a cache may always use, however full the node is.
 const leastRoom = 256 << 10
 
-// Room returns how many bytes a cache may hold now, at most wanted. Caches share a quarter of the budget, and less when jobs need more
-// than three quarters. While there is room any of them may grow; when there is none, those above an equal share shrink.
+// Room returns how many bytes a cache may hold now, at most the wanted number. Caches share a quarter of the budget, and less when
+// jobs need more than three quarters. While there is room any of them may grow; when there is none, those above an equal share
+// shrink.
 func (a *Account) Room(wanted int64) int64 {
 	if a == nil || a.closed {
 		return wanted

@@ -43,7 +43,8 @@ const WarnPercent = 80
 type Budget struct {
 	node  string
 	limit int64
-	// needed counts the memory that accounts cannot release, cached counts their caches, and taken counts the memory of requests.
+	// The field needed counts the memory that accounts cannot release, the field cached counts their caches, and the field taken
+	// counts the memory of requests.
 	needed, cached, taken atomic.Int64
 	// caches is the number of open accounts that have asked for their room.
 	caches  atomic.Int64
@@ -55,7 +56,7 @@ type Budget struct {
 	excesses []*Excess
 }
 
-// New returns a budget of limit bytes for the named node.
+// New returns a budget of the given size in bytes for the named node.
 func New(node string, limit int64) *Budget {
 	return &Budget{
 		node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{},

@@ -19,7 +19,8 @@ type buffers struct {
 
 	// mu guards the following fields, and all holders and their buffers. It is taken before the budget's lock.
 	mu sync.Mutex
-	// held is the memory that Fit and Await have granted. awaited is the part that Await has granted to holders without the turn.
+	// The field held is the memory that Fit and Await have granted. The field awaited is the part that Await has granted to holders
+	// without the turn.
 	held, awaited int64
 	// progress counts the calls of Await that were made with the turn.
 	progress uint64
@@ -68,8 +69,9 @@ func (u *Buffer) lock() *buffers {
 	return p
 }
 
-// Fit returns how many bytes a buffer that can shrink may have now, between least and wanted. It gets half of what the other buffers leave
-// free, so there is always room for one more, and buffers that call Fit regularly end up with equal shares.
+// Fit returns how many bytes a buffer that can shrink may have now, between the given minimum and the wanted number. It gets half
+// of what the other buffers leave free, so there is always room for one more, and buffers that call Fit regularly end up with equal
+// shares.
 func (u *Buffer) Fit(least, wanted int64) int64 {
 	if u == nil {
 		return wanted

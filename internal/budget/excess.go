@@ -55,9 +55,9 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Allowance returns how much of a limit the running jobs may use together while suspended jobs keep their memory. The first
-// suspended job has filled the limit, and would otherwise stop all others. So each suspended job raises the limit halfway to 125 %,
-// and the running jobs get that increase even if the suspended ones have overshot.
+// Allowance returns how much of a limit the running jobs may use together while suspended jobs keep their memory. A job is
+// suspended when it has filled the limit, so the memory that it keeps would otherwise stop all other jobs. So each suspended job
+// raises the limit halfway to 125 %, and the running jobs get that increase even if the suspended ones have overshot.
 func Allowance(limit, held int64, suspended int) int64 {
 	left := limit / 4 >> min(suspended, 62)
 	if suspended == 0 {

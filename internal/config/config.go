@@ -3,17 +3,17 @@
 //
 // The tags are:
 //
-//   - key is the name, and old lists former names, separated by commas
-//   - default is the default in the key's own syntax; derived instead describes how the value follows from other settings
-//   - values lists the allowed words with their aliases (name=alias|alias); open describes any other allowed name, which consists
-//     of letters, digits, - and _
-//   - syntax is directory for the URL of a directory, or join for true, false or a list of addresses
-//   - min and max are the bounds, and why explains max; zero allows 0 below min; nearest replaces a value beyond a bound with
-//     that bound, because Flink accepts the value and no result depends on the difference
-//   - group is the title of the keys from here to the next group
-//   - own marks a key whose value differs from node to node
-//   - since is the version that introduced the key, unless that is the first release
-//   - about describes the key, and its first sentence is the help of the flag; secret hides the value
+//   - `key` is the name, and `old` lists former names, separated by commas
+//   - `default` is the default in the key's own syntax; `derived` instead describes how the value follows from other settings
+//   - `values` lists the allowed words with their aliases (name=alias|alias); `open` describes any other allowed name, which
+//     consists of letters, digits, - and _
+//   - `syntax` is "directory" for the URL of a directory, or "join" for true, false or a list of addresses
+//   - `min` and `max` are the bounds, and `why` explains the maximum; `zero` allows 0 below the minimum; `nearest` replaces a
+//     value beyond a bound with that bound, because Flink accepts the value and no result depends on the difference
+//   - `group` is the title of the keys from here to the next group
+//   - `own` marks a key whose value differs from node to node
+//   - `since` is the version that introduced the key, unless that is the first release
+//   - `about` describes the key, and its first sentence is the help of the flag; `secret` hides the value
 package config
 
 import (

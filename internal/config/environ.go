@@ -63,7 +63,7 @@ func isReserved(name string) bool {
 }
 
 // readEnviron reads the keys from an environment of NAME=value strings. An empty variable counts as unset. Unknown variables that
-// look like keys are returned in strangers, except for Flink keys that have no effect.
+// look like keys are returned in the result strangers, except for Flink keys that have no effect.
 func readEnviron(environ []string) (entries []entry, ignored []ignoredKey, strangers Problems) {
 	environ = slices.Sorted(slices.Values(environ))
 	for _, e := range environ {

@@ -256,8 +256,8 @@ func isFamily(name string) bool {
 	return isFlinkFamily(name)
 }
 
-// flink handles a Flink key that Holdfast does not have, with everything nested below it, and reports whether name is such a key.
-// Flink allows it to appear twice, and to have any kind of value.
+// flink handles a Flink key that Holdfast does not have, with everything nested below it, and reports whether the given name is
+// such a key. Flink allows it to appear twice, and to have any kind of value.
 func (f *file) flink(name string, line int, v *yaml.Node) bool {
 	if bySpelling()[name] != nil || v.Kind == yaml.MappingNode && len(v.Content) > 0 && isFamily(name) {
 		return false

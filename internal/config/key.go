@@ -20,7 +20,7 @@ const (
 	ScopeJob  Scope = "job"
 )
 
-// Key describes one configuration key, as the tags of its field define it.
+// Key describes one configuration key, as defined by the tags of its field.
 type Key struct {
 	// Name is the key, and Old lists its former names.
 	Name string

@@ -120,7 +120,7 @@ func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	return m, ok, err
 }
 
-// meet records a hit, and takes the order for it if there is one. The record must be visible before the process acts.
+// meet records a hit, and takes the order for that point if there is one. The record must be visible before the process acts.
 func (c *Control) meet(p Point, pid int) (m Meeting, err error) {
 	err = c.locked(func() error {
 		o, err := c.read(p)

@@ -49,7 +49,7 @@ const (
 	OutputUploaded Point = "host-output-uploaded"
 	// OutputAcked: the ack of the output has been accepted.
 	OutputAcked Point = "host-output-acked"
-	// UnitCompleted: the publisher has seen that a checkpoint with one of its units is completed, and has done nothing yet.
+	// UnitCompleted: the publisher has seen that a checkpoint with one of the sink's units is completed, and has done nothing yet.
 	UnitCompleted Point = "publisher-unit-completed"
 	// ProducerInitialized: InitProducerId is answered, the marker is not read (E8).
 	ProducerInitialized Point = "publisher-producer-initialized"

@@ -10,7 +10,7 @@ import (
 // a node, and job_name is a Holdfast job.
 type view struct {
 	title, description string
-	// kind is a type of Grafana's panels, and unit one of its units.
+	// kind is a type of Grafana panel, and unit is one of Grafana's units.
 	kind, unit string
 	queries    []query
 }

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// Copies are downloaded up to sparePercent of the allowance, and evicted down to evictPercent.
+	// Copies of checkpoint files are downloaded until sparePercent of the allowance is used, and evicted until the use falls to
+	// evictPercent.
 	sparePercent, evictPercent = 65, 70
 	// warnPercent is the share of the allowance at which copies are evicted. A warning follows if that is not enough.
 	warnPercent = 80
@@ -35,7 +36,7 @@ type Config struct {
 	// JobOf returns the job of a subtask, or "". Runs reports whether a job is neither suspended nor ended.
 	JobOf func(subtask uint64) string
 	Runs  func(job string) bool
-	// Evict removes files that are only kept to save downloads, of about the given size in all.
+	// Evict removes files that are only kept to save downloads, with about the given total size.
 	Evict func(bytes int64)
 	// Stopped is closed when the owner stops calling Measure. From then on, writes fail instead of waiting.
 	Stopped <-chan struct{}
@@ -47,13 +48,13 @@ type Config struct {
 // nothing on a nil Guard.
 type Guard struct {
 	cfg Config
-	// Due receives when a writer wants Measure to be called soon.
+	// Due receives a value when a writer wants Measure to be called soon.
 	Due chan struct{}
 
 	mu        sync.Mutex
 	allowance int64
 	// byJob holds the bytes of each job, and under "" the bytes of temporary files and copies. Each value is the last measurement
-	// plus the bytes written since then. since holds only the bytes written since then.
+	// plus the bytes written since then. The field since holds only the bytes written since then.
 	byJob, since map[string]int64
 	used         int64            // the sum of byJob
 	unlinked     int64            // bytes of open files without a name

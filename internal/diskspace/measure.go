@@ -64,7 +64,7 @@ func (g *Guard) Measure() (Usage, error) {
 	return u, err
 }
 
-// measureOnce replaces the counts with the sizes on the disk. excess is how many bytes of copies should be evicted.
+// measureOnce replaces the counts with the sizes on the disk. The result excess is how many bytes of copies should be evicted.
 func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	g.mu.Lock()
 	clear(g.since)

@@ -71,7 +71,8 @@ func (t Token) read() (string, error) {
 // Bearer presents a token. A nil Bearer presents no token.
 type Bearer struct {
 	token Token
-	// last is used while the file cannot be read, because it may be in the middle of being replaced.
+	// The field last holds the previous token. It is used while the file cannot be read, because the file may be in the middle of
+	// being replaced.
 	last atomic.Pointer[string]
 }
 

@@ -47,7 +47,7 @@ type Cost struct {
 // room is the factor by which a cost may exceed the recorded cost.
 const room = 1.1
 
-// over describes the counts that exceed the limits.
+// The method over describes the counts that exceed the limits.
 func (c Cost) over(l Cost) (found []string) {
 	if limit := l.Instructions * room; c.Instructions > limit {
 		found = append(found, fmt.Sprintf("a record takes %.1f instructions, at most %.1f are allowed (%.1f and a tenth)", c.Instructions, limit, l.Instructions))
@@ -137,8 +137,8 @@ func mallocs() uint64 {
 	return s.Mallocs
 }
 
-// Check fails the test if the work that run does between Begin and End, with the given records per batch, exceeds the package's limits for
-// this test. run is called both here and in a child process, so the test must have no other effects.
+// Check fails the test if the work that the function run does between Begin and End, with the given records per batch, exceeds the
+// package's limits for this test. That function is called both here and in a child process, so the test must have no other effects.
 //
 // If instructions cannot be counted, only allocations are compared, and the test is skipped with the reason. In CI (CI=true) it
 // fails instead, so that the check cannot be skipped everywhere.

@@ -11,7 +11,7 @@ import (
 type Fetch struct {
 	// ReadCommitted is isolation.level; true if it was not given, as with librdkafka.
 	ReadCommitted bool
-	// MaxBytes is fetch.max.bytes, PartitionBytes max.partition.fetch.bytes.
+	// MaxBytes is fetch.max.bytes, and PartitionBytes is max.partition.fetch.bytes.
 	MaxBytes, PartitionBytes int32
 	// MaxWait is fetch.wait.max.ms.
 	MaxWait time.Duration

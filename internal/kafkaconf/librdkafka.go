@@ -26,8 +26,8 @@ func notUnderstood(err error) error {
 // machine.
 const Confined = "security.confined"
 
-// likeLibrdkafka converts the properties of a librdkafka client into options. It ignores the properties listed in without. Files
-// are read by this process, unless the properties include [Confined].
+// likeLibrdkafka converts the properties of a librdkafka client into options. It ignores the properties listed in the parameter
+// without. Files are read by this process, unless the properties include [Confined].
 func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, without []string) ([]kgo.Opt, error) {
 	c.port = "9092"
 	_, confined := properties[Confined]
@@ -50,7 +50,7 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	return c.Options()
 }
 
-// withEffect drops the properties that have no effect: those listed in without, and the TLS and SASL properties that
+// withEffect drops the properties that have no effect: those listed in the parameter without, and the TLS and SASL properties that
 // security.protocol does not use. librdkafka ignores those too.
 func withEffect(t Table, properties map[string]string, without []string) map[string]string {
 	protocol := strings.ToUpper(properties["security.protocol"])
@@ -122,7 +122,7 @@ var withoutEffect = []string{
 	"debug", "log_level", "log.thread.name", "log.connection.close", "statistics.interval.ms",
 }
 
-// always returns the librdkafka properties of all clients that allow only one value here.
+// The method always returns the librdkafka properties of all clients that allow only one value here.
 func (c *Connection) always() map[string]Setter {
 	return map[string]Setter{
 		// In librdkafka, this limits how long a broker may take to answer.

@@ -46,7 +46,7 @@ func PlacingOf(name string) Placing {
 	return Placing{byMurmur2, null}
 }
 
-// Partition returns the partition for a key, which is nil if the record has none. free is true if any partition will do.
+// Partition returns the partition for a key, which is nil if the record has none. The result free is true if any partition will do.
 func (p Placing) Partition(key []byte, partitions int) (partition int, free bool) {
 	if p.anywhere(key) {
 		return 0, true

@@ -68,7 +68,7 @@ const (
 	usualLevel = -1
 )
 
-// most is the largest value of librdkafka's whole numbers.
+// The constant most is the largest value of librdkafka's whole numbers.
 const most = 1<<31 - 1
 
 // Producer converts the librdkafka properties of a producer to franz-go options. A record whose Partition is not negative goes to that

@@ -151,8 +151,8 @@ func anyName(c *tls.Config) {
 	}
 }
 
-// first returns the content of the first of the properties that is set: its value, or the file that it names. Errors never contain
-// that content.
+// The method first returns the content of the first of the properties that is set: its value, or the file that it names. Errors
+// never contain that content.
 func (c *Connection) first(names ...string) (pem []byte, name string, err error) {
 	for _, name := range names {
 		value, ok := c.material[name]

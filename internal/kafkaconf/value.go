@@ -48,7 +48,7 @@ func Milliseconds(field *time.Duration) Setter {
 	}
 }
 
-// Number returns a setter that accepts a number between two bounds. The parameter of names its unit.
+// Number returns a setter that accepts a number between two bounds. The parameter `of` names the unit.
 func Number[T int | int32](field *T, of string, least, most T) Setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 32)

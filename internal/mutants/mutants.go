@@ -23,8 +23,8 @@ var tokens = []string{
 	`"`, `\`, ",", ":", "\n", "\r", " ", "[", "]", "{", "}", "-", ".", "%", "=", "/", "null", `""`, "[]", "{}", "1e999", "99999999999999999999", `\ud800`,
 }
 
-// Fuzz runs check as the target of a fuzzer with these seeds, and with about count mutants of them. It fails if an input takes the process
-// beyond the memory of a small node.
+// Fuzz runs the function check as the target of a fuzzer with these seeds, and with about the given number of mutants of them. It
+// fails if an input takes the process beyond the memory of a small node.
 func Fuzz(f *testing.F, seeds [][]byte, count int, check func(t *testing.T, data []byte)) {
 	for _, seed := range seeds {
 		f.Add(seed)

@@ -20,7 +20,7 @@ const (
 	AddressVariable = "HOLDFAST_READY_ADDRESS"
 )
 
-// every is how often the file is updated.
+// The constant every is how often the file is updated.
 const every = 250 * time.Millisecond
 
 // Probe answers readiness checks until it is closed.
@@ -32,8 +32,8 @@ type Probe struct {
 	running sync.WaitGroup
 }
 
-// Open starts a probe that reports the result of ready: through a file if one is named, and over HTTP if an address (host:port) is given. It
-// removes a file that an earlier process has left.
+// Open starts a probe that reports the result of the function ready: through a file if one is named, and over HTTP if an address
+// (host:port) is given. It removes a file that an earlier process has left.
 func Open(file, address string, ready func() bool) (*Probe, error) {
 	p := &Probe{ready: ready, file: file, closing: make(chan struct{})}
 	if file != "" {

@@ -17,13 +17,13 @@ type entry[V any] struct {
 	err   error
 }
 
-// New returns a map that calls close when a resource has lost its last user.
+// New returns a map that calls the given function when a resource has lost its last user.
 func New[V any](close func(V)) Map[V] {
 	return Map[V]{close: close, mu: &sync.Mutex{}, open: map[string]*entry[V]{}}
 }
 
 // Get returns the resource for a key, and opens it if it is not open yet. A concurrent caller for the same key waits for that open,
-// but callers for other keys do not. Unless there is an error, the caller must call release once.
+// but callers for other keys do not. Unless there is an error, the caller must call the returned function release once.
 func (s Map[V]) Get(key string, open func() (V, error)) (v V, release func(), err error) {
 	s.mu.Lock()
 	e := s.open[key]

@@ -21,8 +21,8 @@ type Binder struct {
 	// Set Alias before the first row, or leave it nil.
 	Alias func(name string) int
 
-	// If Alias is set, index also caches other names. It maps them to NoColumn, to Omitted, or to respelled minus the index of
-	// their column.
+	// If Alias is set, index also caches other names. It maps them to NoColumn, to Omitted, or to the constant respelled minus the
+	// index of their column.
 	candidates []candidate
 }
 

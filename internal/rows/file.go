@@ -101,7 +101,7 @@ func (p Place) String() string { return p.File + " " + p.Unit + " " + strconv.Fo
 type FileFormat interface {
 	// NewReader reads a file from its start, or after a position of an earlier reader. It fails as Next does.
 	NewReader(f File, position []byte) (Reader, error)
-	// NewWriter starts a file. Fields named in omit, such as partition columns, are left out of it.
+	// NewWriter starts a file. Fields named in the parameter omit, such as partition columns, are left out of it.
 	NewWriter(w io.Writer, omit ...string) (Writer, error)
 	// Extension returns the ending for written files, such as ".csv.gz".
 	Extension() string

@@ -137,7 +137,7 @@ func similar(column string, names []string) string {
 	return spelling.Nearest(column, names)
 }
 
-// Without returns the columns that are not named in omit.
+// Without returns the columns that are not named in the parameter omit.
 func (cs Columns) Without(omit []string) Columns {
 	return slices.DeleteFunc(slices.Clone(cs), func(c Column) bool { return slices.Contains(omit, c.Name) })
 }

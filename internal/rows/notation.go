@@ -38,7 +38,7 @@ func ParseColumns(text string) (Columns, error) {
 	return columns, nil
 }
 
-// notation is a parser. Its first error empties rest, which ends every loop.
+// notation is a parser. Its first error empties the remaining input, which ends every loop.
 type notation struct {
 	rest string
 	err  error

@@ -204,7 +204,8 @@ func (n Number) Unscaled() int64 {
 	return unscaled
 }
 
-// AppendBinary appends the digits as a big-endian two's complement of at least size bytes, as Avro and Parquet store them.
+// AppendBinary appends the digits as a big-endian two's complement of at least the given size in bytes, as Avro and Parquet store
+// them.
 func (n Number) AppendBinary(dst []byte, size int) []byte {
 	var b []byte // the bytes of the number, or of its complement if it is negative
 	var fill byte

@@ -25,7 +25,7 @@ func syntaxError(code int) error {
 	return errSyntax
 }
 
-// at returns b[i], or 0 after the end.
+// The function at returns b[i], or 0 after the end.
 func at(b []byte, i int) byte {
 	if uint(i) < uint(len(b)) {
 		return b[i]

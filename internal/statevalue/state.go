@@ -155,10 +155,10 @@ func (s State) CheckStored(stored []byte) error {
 	return nil
 }
 
-// Combine applies an op to the stored value old, appends the result to dst, and returns the longer slice. found says whether the key had a
-// value; kept is false if it has none afterwards. nowMs is the time of the op: expired data counts as absent, and new data gets this
-// timestamp. dst must not share memory with old or operand, and the operand must have passed CheckOperand. ErrMalformed means that old is not
-// of the state's kind.
+// Combine applies an op to the old stored value, appends the result to dst, and returns the longer slice. The flag found says
+// whether the key had a value, and the result kept is false if it has none afterwards. nowMs is the time of the op: expired data
+// counts as absent, and new data gets this timestamp. dst must not share memory with the old value or the operand, and the operand
+// must have passed CheckOperand. ErrMalformed means that the old value is not of the state's kind.
 func (s State) Combine(dst []byte, op Op, old []byte, found bool, operand []byte, nowMs int64) (value []byte, kept bool, err error) {
 	if op == OpDelete {
 		return dst, false, nil
@@ -219,8 +219,8 @@ func (s State) combineValue(dst []byte, op Op, old []byte, found bool, operand [
 	return dst, nil
 }
 
-// Live returns the part of a stored value that has not expired at nowMs: stored itself if nothing has expired, or else the remainder appended
-// to dst. found is false if nothing remains. Malformed data never expires.
+// Live returns the part of a stored value that has not expired at nowMs: the stored value itself if nothing has expired, or else
+// the remainder appended to dst. The result found is false if nothing remains. Malformed data never expires.
 func (s State) Live(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	if s.TTLMs == 0 || !s.AnyExpired(stored, nowMs) {
 		return stored, true

@@ -101,8 +101,8 @@ func names(c *x509.Certificate) string {
 
 func day(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Linger makes sure that an alert reaches the other end. Closing with unread data would send a reset, which may overtake the alert, so Linger
-// waits at most until limit for the other end to close.
+// Linger makes sure that an alert reaches the other end. Closing with unread data would send a reset, which may overtake the alert,
+// so Linger waits at most until the given limit for the other end to close.
 func Linger(conn net.Conn, limit time.Time) {
 	half, ok := conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || conn.SetReadDeadline(limit) != nil {

@@ -75,8 +75,8 @@ type Source struct {
 	warned string
 }
 
-// Open reads all files that are set. If check is not nil, it validates the material now and after every change. If the logger is not nil, it
-// logs changes.
+// Open reads all files that are set. If the function check is not nil, it validates the material now and after every change. If the
+// logger is not nil, it logs changes.
 func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, error) {
 	if m := files.Incomplete(); m != nil {
 		return nil, m

@@ -43,11 +43,12 @@ type translation struct {
 	s    *State
 	out  []keyedstate.Section
 	kept map[place]*kept
-	// stay holds the values that this batch alone makes too large for one value. They end up divided, whatever they were before.
+	// The field stay holds the values that this batch alone makes too large for one value. They end up divided, whatever they were
+	// before.
 	stay map[place]bool
 }
 
-// kept tracks a divided list or map during a batch.
+// A kept value tracks a divided list or map during a batch.
 type kept struct {
 	head    head
 	gone    bool     // an operation of the batch has deleted or replaced it

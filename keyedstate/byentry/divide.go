@@ -14,7 +14,7 @@ import (
 // number encodes the number of a list's row so that byte order equals numeric order.
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// additions are what a batch adds to lists and maps, in the order of the batch.
+// additions lists the amounts that a batch adds to lists and maps, in the order of the batch.
 type additions struct {
 	places []place
 	bytes  map[place]int
@@ -30,7 +30,7 @@ func (a *additions) add(p place, n int) {
 	a.bytes[p] += n
 }
 
-// above returns the places to which more than a limit is added.
+// above returns the places to which the batch adds more bytes than a limit.
 func (a *additions) above(limit int) map[place]bool {
 	out := map[place]bool{}
 	for p, n := range a.bytes {

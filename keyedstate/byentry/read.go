@@ -88,7 +88,8 @@ func (s *State) DivideRead(stateID uint32, keyGroup int64, keyLengths []uint32, 
 	return err
 }
 
-// Entry returns one entry of a map, encoded as a map of its own, whether or not the map is divided. found is false if there is no such entry.
+// Entry returns one entry of a map, encoded as a map of its own, whether or not the map is divided. The result found is false if
+// there is no such entry.
 func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs int64) (value []byte, found bool, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -115,8 +116,8 @@ func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs i
 	return nil, false, nil
 }
 
-// Page returns a page of a list or map, encoded like a whole value, and where the next page starts; that is nil after the last one. after is
-// nil for the first page.
+// Page returns a page of a list or map, encoded like a whole value. It also returns the position of the next page, or nil after the
+// last page. For the first page, pass nil as the parameter after.
 func (s *State) Page(stateID uint32, keyGroup int64, key, after []byte, maxBytes int, nowMs int64) (part, next []byte, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -158,8 +159,8 @@ var errStopped = errors.New("there are more rows")
 
 const scanRows, scanBytes = 1 << 16, 2 << 20
 
-// rows calls f with the rows of a list or map, in order. If f returns false, rows returns errStopped. after is the suffix of the
-// row key after which to start.
+// rows calls f with the rows of a list or map, in order. If f returns false, rows returns errStopped. The parameter after is the
+// suffix of the row key after which to start.
 func (s *State) rows(p *place, after []byte, f func(row, value []byte) (bool, error)) error {
 	prefix := keyedstate.RowPrefix(nil, []byte(p.key))
 	at := keyedstate.Cursor{KeyGroup: s.group(p), AfterKey: true, Key: append(bytes.Clone(prefix), after...)}
@@ -240,7 +241,7 @@ func (s *State) inOrder(stateID uint32, value []byte) ([]byte, error) {
 	return out, nil
 }
 
-// PageValue encodes a page for an answer: the length of next, next, and the content.
+// PageValue encodes a page for an answer: the length of the next page's position, that position, and the content.
 func PageValue(part, next []byte) []byte {
 	out := binary.LittleEndian.AppendUint32(make([]byte, 0, 4+len(next)+len(part)), uint32(len(next)))
 	return append(append(out, next...), part...)

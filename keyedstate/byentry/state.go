@@ -33,17 +33,17 @@ type Store interface {
 type State struct {
 	store Store
 	cfg   *keyedstate.SpaceConfig
-	// none is set, by index in cfg.States, for states without divided values. It is nil before the first survey.
+	// The field none marks, by index in cfg.States, the states without divided values. It is nil before the first call of Survey.
 	none []bool
-	// values is set if plain value states may be divided too.
+	// The field values is set if plain value states may be divided too.
 	values bool
 }
 
 // New makes a State of a store with a normalized configuration.
 func New(store Store, cfg *keyedstate.SpaceConfig) *State { return &State{store: store, cfg: cfg} }
 
-// WithValues lets values arrive in pieces: APPEND adds bytes to the value of a key. A value is incomplete until its last piece, so clients may
-// do this only if nothing but checkpoints outlives them.
+// WithValues lets values arrive in pieces: APPEND adds bytes to the value of a key. A value is incomplete until its last piece, so
+// a client may do this only if its state is restored from a checkpoint after the client dies.
 func (s *State) WithValues() *State {
 	s.values = true
 	return s
@@ -180,7 +180,7 @@ func headOf(st *keyedstate.StateConfig, value []byte) (head, error) {
 	return head{row: n >> 24, size: int(n & (1<<24 - 1))}, nil
 }
 
-// heads reads the heads of keys of one state and key group; found has one byte a key.
+// heads reads the head rows of some keys of one state and key group. The field Found of the result has one byte for each key.
 func (s *State) heads(state int, named int64, keys [][]byte) (vals keyedstate.Values, err error) {
 	var lengths []uint32
 	var packed []byte

@@ -34,7 +34,7 @@ func (d *Due) add(t *timer, q *Query) bool {
 	return true
 }
 
-// endsWith reports whether the last timer has a key.
+// endsWith reports whether the last timer has the given key.
 func (d *Due) endsWith(key string) bool {
 	n := len(d.Lengths)
 	return n > 0 && int(d.Lengths[n-1]) == len(key) && string(d.Keys[len(d.Keys)-len(key):]) == key

@@ -30,7 +30,7 @@ const (
 	leastRead = 64
 	readBytes = 4 << 20
 
-	// everything sorts after the keys of all timers.
+	// The constant everything sorts after the keys of all timers.
 	everything = "\xff\xff"
 )
 
@@ -42,17 +42,18 @@ type Index struct {
 	stateID uint32
 
 	mu sync.Mutex
-	// next holds, for each key group, exactly the timers after floor and up to that group's key in through. It is nil if nothing is
-	// cached.
+	// The field next holds, for each key group, exactly the timers after the key floor and up to that group's element of the field
+	// through. It is nil if nothing is cached.
 	next *runs
-	// after is where the newest query began. floor is "", or the value that after had when the cache last grew too large.
+	// The field after is the key at which the newest query began. The field floor is "", or the key at which the newest query had
+	// begun when the cache last grew too large.
 	floor, after string
-	// through holds the key up to which each key group has been read, indexed by key group - Start. It is "" if nothing was read,
-	// and everything if all was.
+	// The field through holds the key up to which each key group has been read, indexed by key group - Start. An element is "" if
+	// nothing was read, and the constant everything if the whole group was read.
 	through []string
-	// least is the minimum of through. Up to that key, next is complete.
+	// The field least is the smallest key in the field through. Up to that key, the cache is complete.
 	least string
-	// kept is how many timers the index may hold.
+	// The field kept is how many timers the index may hold.
 	kept int
 	// unasked counts the changes since the last query.
 	unasked int

@@ -41,7 +41,7 @@ func (r *runs) len() int {
 	return n
 }
 
-// sort turns the fresh changes into a run. If all is set, it merges everything into one run without deletions.
+// sort turns the fresh changes into a run. If the flag all is set, it merges everything into one run without deletions.
 func (r *runs) sort(all bool) {
 	if fresh := r.fresh; len(fresh) > 0 {
 		order := keysort.Order(&r.room, len(fresh), func(i uint32) string { return fresh[i].key },

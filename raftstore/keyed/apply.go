@@ -2,8 +2,7 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// flush is the scratch memory of Apply, kept so that a steady state allocates
-// nothing.
+// flush is the scratch memory of Apply, kept so that repeated calls allocate nothing.
 type flush struct {
 	keyedstate.Batch
 	undo keyedstate.Undo

@@ -11,8 +11,8 @@ import (
 // minGarbage is how many dead bytes any arena may hold, however small it is.
 const minGarbage = 1 << 10
 
-// appendEntry writes an entry with room bytes for its value at the end of the
-// arena and returns its offset.
+// appendEntry writes an entry at the end of the arena, and returns its offset. The parameter room is the capacity for the value, in
+// bytes.
 func (t *table) appendEntry(key, value []byte, room int) uint32 {
 	off := len(t.arena)
 	size := entryHeader + len(key) + room
@@ -58,8 +58,7 @@ func (t *table) kill(off uint32) {
 	binary.LittleEndian.PutUint32(e, binary.LittleEndian.Uint32(e)|deadBit)
 }
 
-// each calls f with every live entry in the order of the arena, until it
-// returns false. A nil table is empty.
+// each calls f with every live entry in the order of the arena, until f returns false. A nil table is empty.
 func (t *table) each(f func(off uint32, key, value []byte) bool) {
 	if t == nil {
 		return

@@ -8,9 +8,9 @@
 // # Concurrency
 //
 // A Store has one writer, the goroutine that applies the log. Create, Drop, Apply, Freeze, DropVersion, Restore and Capture belong
-// to it. The other methods only read and may run concurrently with each other, not with the writer: the caller guards the Store
-// with a sync.RWMutex of its own. A [View] (Capture) and a [Frozen] state are immutable: once obtained they are read with no lock
-// while the writer continues.
+// to it. The other methods only read and may run concurrently with each other, but not with the writer, so the caller guards the
+// Store with a sync.RWMutex of its own. A [View] (Capture) and a [Frozen] state are immutable: once obtained they are read with no
+// lock while the writer continues.
 //
 // DESIGN.md describes the memory layout, the copy-on-write rules, the snapshot
 // format and what each decision costs.

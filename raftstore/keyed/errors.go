@@ -16,7 +16,7 @@ var (
 	ErrUnknownVersion = errors.New("keyed: unknown version")
 	// ErrVersionExists: Freeze of a version that is frozen already.
 	ErrVersionExists = errors.New("keyed: version exists")
-	// ErrCorruptSnapshot: Read met input that no View wrote.
+	// ErrCorruptSnapshot: the input of Read was not written by a View.
 	ErrCorruptSnapshot = errors.New("keyed: corrupt snapshot")
 	// ErrReleased: use of a View after Release.
 	ErrReleased = errors.New("keyed: view released")

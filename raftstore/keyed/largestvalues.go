@@ -62,7 +62,7 @@ func (s *Store) Largest(id uint64, stateID uint32) (key []byte, bytes int64) {
 	return key, bytes
 }
 
-// Longest returns a copy of the key with the longest value, and that value's size, if the size exceeds the argument above.
+// Longest returns a copy of the key with the longest value, and that value's size, if the size exceeds the given threshold.
 func (s *Store) Longest(id uint64, stateID uint32, above int) (key []byte, size int) {
 	sp, err := s.space(id)
 	if err != nil {

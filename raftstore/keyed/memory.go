@@ -8,9 +8,8 @@ const (
 	headerBytes = 88 // the fields of a table
 )
 
-// MemoryBytes returns what the tables and directories of all spaces take, live and
-// frozen, in bytes. A table that several images share counts once. It takes
-// O(images x key groups) time and depends on history, so Apply must not read it.
+// MemoryBytes returns the memory that the tables and directories of all spaces take, live and frozen, in bytes. A table that
+// several images share counts once. It takes O(images x key groups) time and depends on history, so Apply must not read it.
 func (s *Store) MemoryBytes() (bytes int64) {
 	for _, sp := range s.spaces {
 		bytes += sp.memoryBytes()

@@ -51,7 +51,7 @@ func (re *restorer) table(p *payload) error {
 // time, because the next is read only after this one's entries have arrived as declared.
 const maxPresize = 4 << 20
 
-// newTableFor returns a table with room for what a snapshot declares.
+// newTableFor returns a table with room for the size that a snapshot declares.
 func newTableFor(epoch, entries, bytes uint64) *table {
 	t := newTable(epoch)
 	slots := keyedstate.MinIndex

@@ -133,8 +133,7 @@ func (r *recordReader) fill(b []byte) error {
 	return nil
 }
 
-// payload takes a record apart. Reading past the end sets short and yields
-// zeros.
+// payload takes a record apart. Reading past the end sets the field short and yields zeros.
 type payload struct {
 	b     []byte
 	short bool

@@ -12,10 +12,10 @@ import (
 const MaxScanRows = 1 << 16
 
 // Scan returns the entries of a state that follow a cursor, ordered by key group and key. Version 0 is the live state. A page has
-// at most limit entries and maxBytes bytes of keys and values, but at least one entry. next continues after the last entry, and
-// done means that there are no more. A key that exists throughout a sequence of pages appears exactly once, whatever is written
-// between the pages. A page visits every entry of each key group that it touches. Errors: ErrUnknownSpace, ErrUnknownVersion,
-// ErrUnknownState, ErrMalformed for a limit below 1.
+// at most limit entries and maxBytes bytes of keys and values, but at least one entry. The cursor next continues after the last
+// entry, and the result done means that there are no more entries. A key that exists throughout a sequence of pages appears exactly
+// once, whatever is written between the pages. A page visits every entry of each key group that it touches. Errors:
+// ErrUnknownSpace, ErrUnknownVersion, ErrUnknownState, ErrMalformed for a limit below 1.
 //
 // Live reads may run concurrently with each other, not with the writer.
 func (s *Store) Scan(id, version uint64, stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
@@ -60,8 +60,8 @@ func scanPage(cfg *keyedstate.SpaceConfig, states []stateData, stateID uint32, a
 	return page, keyedstate.Cursor{KeyGroup: cfg.End}, true, nil
 }
 
-// smallestKeys returns the offsets of the n smallest keys above low, or of all
-// keys if fromStart, sorted. It holds 2n offsets at most.
+// smallestKeys returns the offsets of the n smallest keys above the key low, or of all keys if fromStart, sorted. It holds 2n
+// offsets at most.
 func smallestKeys(t *table, fromStart bool, low []byte, n int) []uint32 {
 	var picked []uint32
 	byKey := func(a, b uint32) int { return bytes.Compare(t.key(a), t.key(b)) }

@@ -26,13 +26,13 @@ type space struct {
 	timers   map[uint32]*timers.Index
 }
 
-// stateData is one state: a table for each key group, and their totals.
+// stateData holds one state: a table for each key group, and the totals of those tables.
 type stateData struct {
 	groups  []*table // by key group - Start; nil, or nil elements, are empty
 	bytes   int64    // keys + values of live entries
 	entries int64
-	// rows is set if the state has had rows of divided lists or maps since it, or this copy of it, was created. Otherwise there is
-	// no need to look for them.
+	// The field rows is set if the state has had rows of divided lists or maps since it, or this copy of it, was created. Otherwise
+	// there is no need to look for them.
 	rows bool
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// An entry in the arena: key length, value length, value capacity (uint32
-// each, little endian), key, value, unused capacity.
+// An entry in the arena consists of: key length, value length, value capacity (uint32 each, little endian), key, value, unused
+// capacity.
 const (
 	entryHeader = 12
 	valueLenAt  = 4
@@ -35,7 +35,7 @@ type table struct {
 	entries int   // live
 	bytes   int64 // keys + values of live entries
 	garbage int   // arena bytes of dead entries
-	rows    bool  // it has had a row of a divided list or map
+	rows    bool  // the table has had a row of a divided list or map
 }
 
 func newTable(epoch uint64) *table {
@@ -54,7 +54,7 @@ func (t *table) clone(epoch uint64) *table {
 	return &c
 }
 
-// logicalBytes returns what maxTableBytes bounds.
+// logicalBytes returns the size that maxTableBytes limits.
 func (t *table) logicalBytes() int64 { return t.bytes + int64(t.entries)*entryHeader }
 
 // find returns the slot of a key and the entry's offset, or the free slot
@@ -133,8 +133,8 @@ func (t *table) insert(slot, hash uint32, key, value []byte) {
 	}
 }
 
-// update replaces the value of a live entry: in place where it fits without
-// wasting more than the value's size, else by a new entry.
+// update replaces the value of a live entry. It writes in place if the new value fits and wastes no more than its own size, and
+// otherwise it appends a new entry.
 func (t *table) update(slot, off uint32, value []byte) {
 	e := t.arena[off:]
 	keyLen := binary.LittleEndian.Uint32(e)

@@ -37,7 +37,7 @@ type caller struct {
 // need is a role that a call depends on.
 type need struct {
 	role Role
-	// job is a job's name or, if byID is set, possibly its id. If some is set, the role for any job will do.
+	// The field job is a job's name or, if byID is set, possibly its id. If the field some is set, the role for any job will do.
 	job        string
 	byID, some bool
 }
@@ -94,8 +94,8 @@ func (c *caller) grants() []*holdfastv1.Grant {
 	return c.guard.grantsOf(c.identity())
 }
 
-// require authorizes a need. Before it refuses, it catches up with the log and checks again, because a refusal is final and the
-// grant or the job may be very recent.
+// require checks that the caller has the role that a call needs. Before it refuses, it catches up with the log and checks again,
+// because a refusal is final and the grant or the job may be very recent.
 func (c *caller) require(ctx context.Context, n need) *holdfastv1.Error {
 	c.mu.Lock()
 	c.relied = append(c.relied, n)
@@ -141,7 +141,7 @@ func (g *Guard) nameOf(job string) (name string, known bool) {
 
 var jobID = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// judge authorizes a need against the state that this node has applied.
+// judge checks that the caller has a needed role, according to the state that this node has applied.
 func (c *caller) judge(n need) *holdfastv1.Error {
 	own, known := c.grants(), true
 	if n.byID {

@@ -100,7 +100,7 @@ func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfas
 	return Identity{}, g.nobody()
 }
 
-// nobody returns the error for a caller without any credentials that this node accepts.
+// The method nobody returns the error for a caller without any credentials that this node accepts.
 func (g *Guard) nobody() *holdfastv1.Error {
 	const certificate, token = "a client certificate (HOLDFAST_TLS_CERT_FILE)", "a token (HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE)"
 	switch {
@@ -153,7 +153,7 @@ func (g *Guard) restricts(r *holdfastv1.Rules) bool {
 	return !rules.Empty(r) || len(g.administrators) > 0
 }
 
-// everything is the grant that every caller has while there are no rules.
+// The variable everything is the grant that every caller has while there are no rules.
 var everything = []*holdfastv1.Grant{{User: rules.Any, Role: Administer, Jobs: rules.Any}}
 
 // grantsOf returns the grants that currently apply to a caller.

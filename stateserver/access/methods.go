@@ -16,23 +16,23 @@ type method struct {
 	// role is needed for the job that the request names (jobOf), or for some job if it names none. With 0, the caller need only be
 	// authenticated.
 	role Role
-	// more authorizes the other things that the request asks for.
+	// The function more authorizes the other things that the request asks for.
 	more func(ctx context.Context, c *caller, request any) *holdfastv1.Error
 	// audited is set for calls that change something, or that expose the whole state.
 	audited bool
-	// alone says how a node treats the call if it has not caught up since it started.
+	// The field alone says how a node treats the call if it has not caught up since it started.
 	alone alone
 }
 
-// alone says when a node that has not caught up may use the rules on its disk.
+// The type alone says when a node that has not caught up may use the rules on its disk.
 type alone int
 
 const (
-	// never is for calls that need a leader anyway.
+	// The value never is for calls that need a leader anyway.
 	never alone = iota
 	// withoutLeader allows the call while the node knows no leader from which it could learn newer rules.
 	withoutLeader
-	// always is for calls about the node itself.
+	// The value always is for calls about the node itself.
 	always
 )
 
@@ -157,8 +157,8 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	return RequireRestore(ctx, name, from, r.Restore.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK)
 }
 
-// RequireRestore refuses the call of ctx unless its caller may start one named job with the state of another. Set takes if the other job loses
-// its files or its sinks as a result.
+// RequireRestore refuses the call of ctx unless its caller may start one named job with the state of another. Set the flag takes if
+// the other job loses its files or its sinks as a result.
 func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfastv1.Error {
 	if e := Require(ctx, ReadState, from); e != nil || !takes || from == job {
 		return e

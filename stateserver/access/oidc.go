@@ -255,8 +255,8 @@ func (i *issuer) missingGroups(claims map[string]any) string {
 	}
 }
 
-// claim returns the claim of this name, else one within others, as in realm_access.roles. The outer name may have dots itself, as in
-// kubernetes.io.namespace.
+// claim returns the claim with this name, or else a nested claim, as in realm_access.roles. The outer name may contain dots itself,
+// as in kubernetes.io.namespace.
 func claim(claims map[string]any, name string) any {
 	if v, ok := claims[name]; ok {
 		return v

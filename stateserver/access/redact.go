@@ -53,7 +53,7 @@ func (c *caller) shown(m method, request, response any) any {
 func (c *caller) readsState(job string) bool {
 	name, known := c.guard.nameOf(job)
 	if !known && jobID.MatchString(job) {
-		name = "" // an id must not be matched as a name; only a grant for all jobs fits no name
+		name = "" // an id must not be matched as a name; the empty name matches only a grant for all jobs
 	}
 	return rules.Give(c.grants(), ReadState, name)
 }
@@ -114,8 +114,8 @@ func holdsText(f protoreflect.FieldDescriptor) bool {
 	return f.IsMap() || f.Kind() == protoreflect.StringKind || f.Kind() == protoreflect.BytesKind
 }
 
-// redactError keeps the reason of an error, and only those parts of its message and details that cannot quote a record. within is
-// the message that contains the error.
+// redactError keeps the reason of an error, and only those parts of its message and details that cannot quote a record. The
+// parameter within is the message that contains the error.
 func redactError(e *holdfastv1.Error, within proto.Message) {
 	public := slices.Contains(publicReasons, e.Reason)
 	switch w := within.(type) {

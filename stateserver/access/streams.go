@@ -26,7 +26,7 @@ type stream struct {
 	method method
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// first is the first message, once it has arrived. refusal ends the stream.
+	// The field first is the first message, once it has arrived. The field refusal is the error that ends the stream.
 	first   atomic.Pointer[any]
 	refusal atomic.Pointer[holdfastv1.Error]
 	// answer is the last message of a stream that is audited.
@@ -118,7 +118,7 @@ func (s *stream) review(changed bool) *holdfastv1.Error {
 		if !changed {
 			break
 		}
-		// A job that this node does not know is the handler's to report.
+		// The handler reports a job that this node does not know.
 		if e := c.judge(n); e != nil && e.Reason != holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND {
 			e.Message = "the rules have changed: " + e.Message
 			return e

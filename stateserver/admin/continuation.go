@@ -19,7 +19,7 @@ import (
 )
 
 // continued returns the restore point of a job that continues another job of this cluster. It finds the other job by name, and
-// checks that its states fit the specification; the log holds everything else. was lists the other job's operators.
+// checks that its states fit the specification; the log holds everything else. The result was lists the other job's operators.
 func (s *Services) continued(ctx context.Context, spec, submitted *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
@@ -109,8 +109,8 @@ func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	return notes
 }
 
-// doubledOutput warns of the sinks with which a new job without state adds to earlier output. before is the specification of the last job
-// of its name, or nil.
+// doubledOutput warns of the sinks with which a new job without state adds to earlier output. The parameter before is the
+// specification of the last job of its name, or nil.
 func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before *holdfastv1.JobSpec) (warnings []string) {
 	empty := false
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { empty = view.StartsEmpty(jobID) })
@@ -134,7 +134,7 @@ func (s *Services) doubledOutput(ctx context.Context, jobID string, spec, before
 	return warnings
 }
 
-// hasMovingKeys reports whether a job may have results that more input replaces with others of another key, or with none.
+// hasMovingKeys reports whether more input may replace some results of a job by results with another key, or remove them.
 func hasMovingKeys(spec *holdfastv1.JobSpec) bool {
 	timed := 0
 	for _, o := range spec.GetOperators() {

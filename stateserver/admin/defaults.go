@@ -38,7 +38,7 @@ func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec
 	if !feature.AutoBackend.EnabledAt(version) {
 		return nil
 	}
-	// A lagging node would miss the job's settings, and make a new version of a process that only reconnects.
+	// A lagging node would miss the job's settings, and would treat a process that only reconnects as a new version.
 	if _, err := j.ofLeader(ctx, spec.Name); err == nil {
 		ctx, cancel := link.WithReserve(ctx, proposalWait)
 		defer cancel()

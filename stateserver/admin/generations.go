@@ -22,7 +22,8 @@ import (
 // maxRelease bounds SubmitRequest.release.
 const maxRelease = 128
 
-// maxCompared is how often a submission is compared again because the job changed before the log applied it.
+// maxCompared is how many times a submission may be compared with its job. The comparison is repeated if the job changes before the
+// log applies the submission.
 const maxCompared = 5
 
 // submitVersion proposes a submission. In case it is a new version of a live job, it adds how the two differ, and whether the new

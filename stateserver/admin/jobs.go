@@ -73,8 +73,8 @@ func (j *jobService) explain(ctx context.Context, c *internalv1.Command, e *hold
 		"job_id", id, "difference", difference)
 }
 
-// find resolves a job's name on this node. Only a caller that has just been
-// answered by the leader, or that proposes next, may use it.
+// find resolves a job's name on this node. Only a caller that has just been answered by the leader, or that is about to propose a
+// command, may use it.
 func (j *jobService) find(ctx context.Context, job string) (string, error) {
 	d, err := j.ofLeader(ctx, job)
 	return d.GetSummary().GetJobId(), err
@@ -190,8 +190,8 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	return out, nil
 }
 
-// settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. was are the operators of the
-// snapshot that the submission names, if any.
+// settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. The parameter was
+// holds the operators of the snapshot that the submission names, if any.
 func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	if r.DefaultIncremental && spec.Checkpoint != nil {
 		spec.Checkpoint.Incremental = incrementalByDefault(view, spec, r)
@@ -244,8 +244,8 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 }
 
 // settlePartitioners makes sinks keep their previous partitioners. It takes them from the running job of the name, or else from the
-// snapshot's operators in was, or else from the last job of the name. It sets nothing while nodes of earlier builds, which would
-// decide differently, also accept submissions.
+// snapshot's operators, or else from the last job of the name. It sets nothing while nodes of earlier builds, which would decide
+// differently, also accept submissions.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
 	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil
@@ -280,7 +280,7 @@ func (j *jobService) Describe(_ context.Context, r *holdfastv1.DescribeRequest) 
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	// Watch leaves this out: it would add up all jobs at each change of one.
+	// Watch leaves this out, because it would otherwise add up all jobs whenever one job changes.
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		d.Usage = append(view.UsageOf(d.Summary.JobId), d.Usage...)
 	})
@@ -448,8 +448,7 @@ func (j *jobService) ReportProcessExit(_ context.Context, r *holdfastv1.ReportPr
 	return &holdfastv1.ReportProcessExitResponse{}, nil
 }
 
-// checkSpecSize refuses a specification that no entry of the log can hold, and
-// names its largest part.
+// checkSpecSize refuses a specification that is too large for a log entry, and names its largest part.
 func checkSpecSize(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	size, limit := proto.Size(s), raftstore.MaxPayload-link.CommandOverheadBytes
 	if size <= limit {

@@ -141,7 +141,7 @@ func (c *clusterService) RemoveNode(ctx context.Context, r *holdfastv1.RemoveNod
 }
 
 // atRisk refuses a removal that would leave no majority. Unless forced, it also refuses to remove a healthy node if the cluster
-// could then not lose another.
+// could then not survive the loss of another node.
 func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *holdfastv1.Error {
 	why := ""
 	switch {
@@ -193,8 +193,8 @@ func (c *clusterService) TransferLeadership(ctx context.Context, r *holdfastv1.T
 // elected.
 const transferPatience = 10 * time.Second
 
-// transfer hands over leadership, and waits until this node knows the new leader. If leadership went to a node other than target,
-// it returns ErrNotLeader, so that the caller asks that leader.
+// transfer hands over leadership, and waits until this node knows the new leader. If leadership went to a node other than the
+// target, it returns ErrNotLeader, so that the caller asks that leader.
 func (s *Services) transfer(ctx context.Context, target string) error {
 	end := time.Now().Add(transferPatience)
 	for {
@@ -241,7 +241,7 @@ func (c *clusterService) memberOf(id string) *holdfastv1.Member {
 	return &holdfastv1.Member{NodeId: id}
 }
 
-// forgetEvery is how often the leader looks for records of nodes that are no members.
+// forgetEvery is how often the leader looks for records of nodes that are not members.
 const forgetEvery = time.Second
 
 // ForgetStrangers runs while this node leads. It drops the records of nodes that are no longer members, and removes agents that are gone.

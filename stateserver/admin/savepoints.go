@@ -132,14 +132,13 @@ func (j *jobService) begunSavepoint(job string, n uint64, askedMs int64) *holdfa
 	return out
 }
 
-// awaitDecided waits until a pending checkpoint of a job is decided; false if ctx
-// ends first.
+// awaitDecided waits until a pending checkpoint of a job is decided. It returns false if ctx ends first.
 func (j *jobService) awaitDecided(ctx context.Context, job, checkpoint string, changes <-chan struct{}) bool {
 	n, err := strconv.ParseUint(checkpoint, 10, 64)
 	for {
 		var c *holdfastv1.Checkpoint
 		j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) { c = view.Checkpoint(job, n) })
-		// This node may not know yet that it began.
+		// This node may not know yet that the checkpoint has begun.
 		if err != nil || c != nil && c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING {
 			return ctx.Err() == nil
 		}

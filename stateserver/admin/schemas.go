@@ -23,8 +23,8 @@ import (
 // registryTimeout bounds how long a submission waits for registries.
 const registryTimeout = 3 * time.Second
 
-// pinSchemas writes the ids of their schemas into the Kafka sinks that nodes encode. A process of the running release
-// gets the ids that the job has, so that it joins the job whatever the registry has by now.
+// pinSchemas writes schema ids into the specifications of the Kafka sinks whose rows the nodes encode. A process of the running
+// release gets the ids that the job already has, so it joins the job even if the registry has newer schemas by now.
 func (j *jobService) pinSchemas(ctx context.Context, spec *holdfastv1.JobSpec, release string) error {
 	unpinned := slices.DeleteFunc(slices.Clone(spec.Operators), func(o *holdfastv1.Operator) bool {
 		p := o.Sink.GetProperties()

@@ -61,7 +61,7 @@ func (j *jobService) Seek(ctx context.Context, r *holdfastv1.SeekRequest) (*hold
 	}
 }
 
-// sought waits until the source is moved, that is, until the checkpoint at which the job pauses has completed.
+// The method sought waits until the source is moved, that is, until the checkpoint at which the job pauses has completed.
 func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, changes <-chan struct{}, from, to []*holdfastv1.Position) (*holdfastv1.SeekResponse, error) {
 	if checkpoint == 0 {
 		return &holdfastv1.SeekResponse{Splits: soughtSplits(from, to)}, nil

@@ -24,7 +24,7 @@ import (
 type Config struct {
 	// States are the working states of this node.
 	States *hosting.States
-	// Storages opens the directories of checkpoints and savepoints; nil: this node has none.
+	// Storages opens the directories of checkpoints and savepoints. It is nil if this node has no checkpoint storage.
 	Storages *storage.Registry
 	// Connectors validate sinks, and Publishers read their waiting output.
 	Connectors *connector.Table

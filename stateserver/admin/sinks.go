@@ -145,7 +145,7 @@ func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.Sink
 	return access.RequireSink(ctx, job, k)
 }
 
-// admitSnapshotSinks checks the sinks that a job takes over from a snapshot. Plain Kafka sinks need no grant there.
+// admitSnapshotSinks checks the sinks that a job takes over from a snapshot. Plain Kafka sinks need no grant in that case.
 func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfastv1.CheckpointMetadata) *holdfastv1.Error {
 	if v := s.node.ClusterVersion(); metadata.HasGatheredOrPacked(m) && !feature.Packs.EnabledAt(v) {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf("its sinks need cluster version %d, but the cluster is at version %d", feature.Packs, v))
@@ -157,7 +157,7 @@ func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfa
 		if !coordinator.Gathered(x.Spec) && x.Spec.GetProperties()["format"] == "" {
 			continue
 		}
-		x.Spec.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE // it is published, whatever the manifest says
+		x.Spec.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE // the nodes publish this sink, whatever the manifest says
 		if e := s.admitSink(ctx, job, x.Spec); e != nil {
 			return e
 		}

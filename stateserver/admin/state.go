@@ -30,7 +30,7 @@ const (
 	maxGetKeys    = 10_000
 	maxPageBytes  = 2 << 20
 	cursorVersion = 1
-	// entryOverheadBytes is what an entry takes in a message beside key and value.
+	// entryOverheadBytes is the space that an entry takes in a message in addition to its key and value.
 	entryOverheadBytes = 16
 )
 

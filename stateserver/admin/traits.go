@@ -52,8 +52,8 @@ func fieldOfConnector(o *holdfastv1.Operator) string {
 	return fmt.Sprintf("operators[%q].source", o.Uid)
 }
 
-// renewTraits replaces the traits of a sink that comes from a redirection, which may have outdated them, or from a snapshot, which anybody
-// may have written. A sink without traits stays without them.
+// renewTraits replaces the traits of a sink that comes from a redirection, which may have made them outdated, or from a snapshot,
+// which anybody may have written. A sink without traits stays without them.
 func (s *Services) renewTraits(k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	if k.GetTraits() == nil {
 		return nil

@@ -52,7 +52,7 @@ func (t *stateService) WriteSnapshot(in grpc.ClientStreamingServer[holdfastv1.Wr
 	return in.SendAndClose(&holdfastv1.WriteSnapshotResponse{Path: url})
 }
 
-// beginDraft opens the draft of a savepoint and its base. done releases them.
+// beginDraft opens the draft of a savepoint and its base. The returned function releases them.
 func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapshot) (d *snapshots.Draft, done func(), err error) {
 	url, e := jobspec.Directory(b.Directory)
 	if e == nil {
@@ -150,7 +150,7 @@ func checkDeclared(r *holdfastv1.ReadSnapshotRequest, was *holdfastv1.StateDescr
 	return e
 }
 
-// inParts cuts a list or map between its elements into parts of about size bytes.
+// inParts cuts a list or map between its elements into parts of about the given size in bytes.
 func inParts(d *holdfastv1.StateDescriptor, value []byte, size int) (parts [][]byte) {
 	timed := d.GetTtl().GetTtlMs() > 0
 	isList, isMap := d.GetKind() == holdfastv1.StateKind_STATE_KIND_LIST, d.GetKind() == holdfastv1.StateKind_STATE_KIND_MAP

@@ -85,9 +85,9 @@ type State interface {
 	// Bytes returns the size of the keys and values of a named state, and its number of entries. A backend may estimate them; the
 	// suite in backendtest allows an error of 25 %.
 	Bytes(stateID uint32) (bytes, entries int64, err error)
-	// Cut returns a snapshot of the current state, which later changes do not affect. Its time may depend only on what changed
-	// since the last cut, and should be under a millisecond. At most one snapshot is open, until Release. checkpoint is the
-	// checkpoint's id, or 0 for the final state of a finished subtask. There may be several cuts for the same checkpoint.
+	// Cut returns a snapshot of the current state, which later changes do not affect. Its duration may depend only on what changed
+	// since the last cut, and should be under a millisecond. At most one snapshot is open, until Release. The parameter checkpoint
+	// is the checkpoint's id, or 0 for the final state of a finished subtask. There may be several cuts for the same checkpoint.
 	Cut(checkpoint uint64) (Snapshot, error)
 	// Load adds entries to a state that so far has only been filled by Load. It skips entries outside the state's key groups. The
 	// entries arrive in the order of Entries.
@@ -102,8 +102,9 @@ type State interface {
 
 // InMemory is a State that takes memory of its own, beyond Env.CacheBytes. The node charges it to the job.
 type InMemory interface {
-	// OnResize is called once, before anything else. The state calls resized with the bytes that it takes whenever they have changed. An
-	// error ends Restore and Load; Apply ignores it, since its owner will not call it again.
+	// OnResize is called once, before anything else. The state calls the function resized with its size in bytes whenever that size
+	// has changed. An error from that function ends Restore and Load. Apply ignores the error, since the owner will not call Apply
+	// again.
 	OnResize(resized func(bytes int64) error)
 }
 
@@ -111,9 +112,9 @@ type InMemory interface {
 type Snapshot interface {
 	// Write writes the snapshot, and returns its parts in the order in which Restore needs them. After an error it may be called
 	// again until Release, and writes the same snapshot even if the state has changed; files committed by a failed call are
-	// orphans. base is the newest completed checkpoint that this State wrote or was restored from, or nil. With a base, Write need
-	// write only the changes, and may reuse the base's parts. incremental is the job's setting; without it, a backend writes
-	// everything.
+	// orphans. The parameter base is the newest completed checkpoint that this State wrote or was restored from, or nil. With a
+	// base, Write need write only the changes, and may reuse the base's parts. The flag incremental is the job's setting; if it is
+	// false, a backend writes everything.
 	Write(ctx context.Context, files Files, base *Base, incremental bool) ([]*holdfastv1.StateHandle, error)
 	// Release ends the snapshot, written or not.
 	Release()
@@ -135,9 +136,9 @@ type Base struct {
 
 // Files is the checkpoint storage as one subtask sees it in one checkpoint.
 type Files interface {
-	// Create begins a file. shared is set if later checkpoints may reuse it. name becomes the handle's name; the file's own name
-	// includes the fencing token, so that no two attempts write the same file. If the storage has no files (jobmanager), or the
-	// content is small, the handle from Commit holds the bytes inline.
+	// Create begins a file. The flag shared is set if later checkpoints may reuse the file. The parameter name becomes the handle's
+	// name; the file's own name includes the fencing token, so that no two attempts write the same file. If the storage has no
+	// files (jobmanager), or the content is small, the handle from Commit holds the bytes inline.
 	Create(ctx context.Context, name, format string, shared bool) (Writer, error)
 	// Open reads a part. If the file's size or hash differs from the handle's, the reader returns an error that names the file
 	// instead of io.EOF.
@@ -158,8 +159,7 @@ var ErrDamaged = errors.New("the snapshot is damaged")
 // Entries yields entries in the order of state number, key group and key (as
 // bytes).
 type Entries interface {
-	// Next returns false after the last entry, or on an error, which Err has then.
-	// The entry is valid until the next call.
+	// Next returns false after the last entry or on an error. Err then returns the error. The entry is valid until the next call.
 	Next() bool
 	Entry() Entry
 	Err() error

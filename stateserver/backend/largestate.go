@@ -17,8 +17,8 @@ type SourcedFiles interface {
 
 // Viewer is a Backend that can look keys up in a snapshot without reading all of it.
 type Viewer interface {
-	// View opens a snapshot as a State that supports only Get, Scan and Close. ctx bounds the opening, and spec.Lifetime the reads. A read
-	// does not wait for a storage that is away: it fails, and so does every later one.
+	// View opens a snapshot as a State that supports only Get, Scan and Close. ctx bounds the opening, and spec.Lifetime the reads.
+	// A read does not wait for an unreachable storage. It fails, and so does every later one.
 	View(ctx context.Context, spec Spec, files Files, handles []*holdfastv1.StateHandle) (State, error)
 }
 

@@ -62,7 +62,7 @@ type status struct {
 // New creates the backup schedule of a node. Call Run to start it.
 func New(node *link.Node, cfg Config) *Schedule { return &Schedule{cfg: cfg, node: node} }
 
-// after returns the first time of the schedule that is later than t.
+// The function after returns the first scheduled time that is later than t.
 func after(s config.Backup, t time.Time) time.Time {
 	since := t.Sub(time.Unix(0, 0).Add(s.Offset%s.Interval-s.Interval)) % s.Interval
 	return t.Add(s.Interval - since)
@@ -84,7 +84,7 @@ func (s *Schedule) Run(ctx context.Context) {
 	}
 }
 
-// until waits for a condition; false if ctx ends first.
+// The function until waits for a condition. It returns false if ctx ends first.
 func until(ctx context.Context, done func() bool) bool {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -120,7 +120,8 @@ func (s *Schedule) lead(ctx context.Context) {
 	}
 }
 
-// step writes a backup if one is due, and schedules the next. problem describes the savepoints that a completed backup lacks.
+// step writes a backup if one is due, and schedules the next. The result problem describes the savepoints that a completed backup
+// lacks.
 func (s *Schedule) step(ctx context.Context) (problem string, err error) {
 	dir, err := s.open(ctx)
 	if err != nil {
@@ -229,5 +230,5 @@ func (s *Schedule) List(ctx context.Context) *holdfastv1.ListBackupsResponse {
 	return out
 }
 
-// listTimeout is less than a node waits for the leader's answer.
+// listTimeout is shorter than the time for which a node waits for the leader's answer.
 const listTimeout = 8 * time.Second

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// savepointsAtOnce leaves the exporter room for checkpoints.
+// savepointsAtOnce limits the concurrent savepoints, so that the exporter has capacity left for checkpoints.
 const savepointsAtOnce = 4
 
 // write writes one backup. If one job's savepoint fails, the other jobs still get theirs.
@@ -126,7 +126,7 @@ func (s *Schedule) savepoint(ctx context.Context, job, directory string) (path s
 	return o.Checkpoint.SavepointPath, nil
 }
 
-// prune deletes what is no longer wanted now that newest is complete.
+// prune deletes the backups that are no longer wanted now that the newest one is complete.
 func (s *Schedule) prune(ctx context.Context, dir directory, newest *backup, others []*backup) error {
 	for _, b := range unwanted(newest, others, int(s.cfg.Settings.Retained)) {
 		if slices.ContainsFunc(b.Savepoints, s.needed) {
@@ -147,8 +147,8 @@ func (s *Schedule) needed(sp savepoint) (yes bool) {
 	return yes
 }
 
-// unwanted returns the backups in others, which is sorted newest first, that are incomplete or beyond the retained number. A job's
-// last savepoint is kept as long as newer backups fail to get one.
+// unwanted returns those of the older backups that are incomplete or beyond the retained number. The list must be sorted newest
+// first. A job's last savepoint is kept as long as newer backups fail to get one.
 func unwanted(newest *backup, others []*backup, retained int) (out []*backup) {
 	lacking := map[string]bool{}
 	for _, sp := range newest.Savepoints {

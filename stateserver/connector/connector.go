@@ -19,7 +19,8 @@ type Spec struct {
 	Topics []string
 	// Properties may refer to secrets.
 	Properties map[string]string
-	// RowType has the fields of the type to which a program reads the rows of a source, in the notation of columns. It may be empty.
+	// RowType has the fields of the type into which a program reads the rows of a source, in the notation of columns. It may be
+	// empty.
 	RowType string
 }
 

@@ -126,7 +126,8 @@ func (t *Table) Probe(ctx context.Context, spec *holdfastv1.SinkSpec) error {
 	return p.Probe(ctx, sinkSpec(spec), t.Env)
 }
 
-// Appends reports whether the target of a valid sink has rows that the sink will not replace. known is false if its kind cannot tell.
+// Appends reports whether the target of a valid sink has rows that the sink will not replace. The result known is false if the
+// sink's connector cannot tell.
 func (t *Table) Appends(ctx context.Context, spec *holdfastv1.SinkSpec) (yes, known bool) {
 	a, ok := t.Sinks[spec.GetConnector()].(Appender)
 	if !ok {

@@ -30,15 +30,15 @@ type action struct {
 	// offered reports whether the header of a job has the button.
 	offered  func(*job) bool
 	question func(*job) (block, error)
-	// do performs the action, and returns the id of the operation that it started, if any. Otherwise the user is sent to the tab,
-	// which shows done.
+	// The function do performs the action, and returns the id of the operation that it started, if any. Otherwise the user is sent
+	// to the action's tab, which shows the text in the field done.
 	do        func(j *job, request string) (operation string, err error)
 	tab, done string
 }
 
 var jobActions = []*action{resumeAction, checkpointAction, savepointAction, rescaleAction, stopAction, cancelAction}
 
-// actionNamed returns nil if there is none.
+// actionNamed returns the action with a name, or nil if there is none.
 func actionNamed(name string) *action {
 	for _, a := range slices.Concat(jobActions, []*action{resolveAction, redirectAction, discardAction}) {
 		if a.name == name {
@@ -107,7 +107,8 @@ func act(j *job, p *page) error {
 	return errAnswered
 }
 
-// receipt returns the query by which the next page says that an action was done. It is signed, so that no link can claim that.
+// receipt returns the query by which the next page says that an action was done. It is signed, so that a forged link cannot make
+// that claim.
 func (j *job) receipt(a *action) string {
 	until := strconv.FormatInt(nowMs()+receiptLife.Milliseconds(), 10)
 	return "?" + url.Values{"done": {a.name}, "until": {until}, "receipt": {j.signReceipt(a, until)}}.Encode()

@@ -80,7 +80,7 @@ func (a timeAxis) x(at int64) int {
 	return plotLeft + int((at-a.from)*(plotRight-plotLeft)/max(a.to-a.from, 1))
 }
 
-// lineChart draws points over time. The line is broken where two are more than gap ms apart.
+// lineChart draws points over time. The line is broken where two points are further apart than the given gap, in ms.
 func lineChart(title string, points []point, axis timeAxis, gap int64, format func(float64) string) *chart {
 	peak := slices.MaxFunc(points, func(a, b point) int { return cmp.Compare(a.value, b.value) })
 	c := &chart{Title: title, Summary: fmt.Sprintf("%s: %s at the end", title, format(points[len(points)-1].value))}

@@ -16,7 +16,7 @@ import (
 // exportEntries is how many entries of an export are in memory at a time.
 const exportEntries = 5000
 
-// exporter writes entries in one format. first and last say whether it has to begin and to end the file.
+// exporter writes entries in one format. The flags first and last say whether it must write the beginning and the end of the file.
 type exporter struct {
 	contentType string
 	write       func(w io.Writer, entries []entry, first, last bool) error
@@ -52,7 +52,7 @@ func exportState(r *reader, _ *page) error {
 		})
 		if err != nil && begun {
 			r.cfg.Logger.Warn("an export of state has ended early", "job", r.name(), "state", r.declared.id(), "err", err)
-			panic(http.ErrAbortHandler) // so that the browser does not take a part for the whole
+			panic(http.ErrAbortHandler) // so that the browser does not mistake a partial file for a complete one
 		}
 		return err
 	})

@@ -92,8 +92,8 @@ func chainStatus(c *jobview.Chain) cell {
 	return text("")
 }
 
-// edgeRate returns the records a second on an edge. Subtasks count what comes and goes, but not by edge: where both ends have others,
-// it is only an upper bound.
+// edgeRate returns the records per second on an edge. Subtasks count their incoming and outgoing records, but not by edge. If both
+// ends have other edges too, the result is only an upper bound.
 func edgeRate(e *jobview.Edge) string {
 	switch {
 	case len(e.To.Inputs) == 1 && e.To.In != nil:

@@ -98,7 +98,7 @@ func plural[T integer](n T, noun string) string {
 	return count(n) + " " + noun + "s"
 }
 
-// short returns a number in three digits.
+// short formats a number with three significant digits.
 func short(n float64) string {
 	for _, unit := range []string{"", " k", " M", " G"} {
 		if n < 999.5 {
@@ -118,7 +118,7 @@ func perSecond(n float64) string {
 
 func percent[T integer](n T) string { return fmt.Sprintf("%d %%", n) }
 
-// span returns a time in its two largest units.
+// span formats a duration in its two largest units.
 func span[T integer](milliseconds T) string {
 	ms := max(int64(milliseconds), 0)
 	two := func(n int64, unit string, rest int64, restUnit string) string {
@@ -150,7 +150,7 @@ func micros(us uint64) string {
 	return span(us / 1000)
 }
 
-// moment returns a time in UTC; 0 is none.
+// moment formats a time in UTC. Zero means that there is no time.
 func moment(ms int64) string {
 	if ms == 0 {
 		return absent

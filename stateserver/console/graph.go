@@ -55,7 +55,7 @@ type label struct {
 type arrow struct {
 	Line, Head string
 	Tone       tone
-	// X and Y are the middle of the upper edge of its tag, which begins at Left from there.
+	// X and Y are the middle of the upper edge of the arrow's tag. Left is the offset from there to the tag's left edge.
 	X, Y, Left, Width, Height int
 	Labels                    []label
 }
@@ -64,7 +64,8 @@ type arrow struct {
 type place struct {
 	chain  *jobview.Chain
 	before []*place
-	// along and across locate its corner, in the direction of the flow and across it. length and breadth give its size.
+	// The fields along and across locate the place's corner, in the direction of the flow and across it. The fields length and
+	// breadth give its size.
 	along, across, length, breadth int
 }
 
@@ -74,7 +75,7 @@ type route struct {
 	places []*place
 }
 
-// layOut puts each chain into the layer after its inputs, and a source into the one before its first reader.
+// layOut puts each chain into the layer after its inputs, and a source into the layer before its first reader.
 func layOut(chains []*jobview.Chain) (layers [][]*place, routes []route) {
 	depth, firstReader := map[*jobview.Chain]int{}, map[*jobview.Chain]int{}
 	for _, c := range chains {
@@ -159,7 +160,7 @@ type direction struct {
 	gap, spacing int
 }
 
-// xy turns along and across into x and y, and back.
+// xy converts coordinates along and across the flow into x and y, and back.
 func (d direction) xy(along, across int) (int, int) {
 	if d.down {
 		return across, along

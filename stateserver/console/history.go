@@ -17,7 +17,8 @@ const (
 
 type sample = holdfastv1.JobSample
 
-// figures are the charts of a job. value returns nil if the figure is unknown. For the first sample, before is that sample too.
+// figures lists the charts of a job. Each chart's function value returns nil if the figure is unknown. For the first sample, it
+// gets that same sample as the previous one.
 var figures = []struct {
 	title  string
 	format func(float64) string

@@ -24,7 +24,8 @@ const noTab = "-"
 type job struct {
 	*visit
 	*holdfastv1.JobDescription
-	// path is the job's page: by name, which follows to the next generation, or by id.
+	// path is the URL path of the job's page. It has either the job's name, and then also leads to the next generation, or the
+	// job's id.
 	path   string
 	chains jobview.Graph
 }

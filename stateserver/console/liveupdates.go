@@ -11,7 +11,7 @@ import (
 
 const (
 	eventStream = "text/event-stream"
-	// An open page is rendered every leastPause. One that takes long to render waits pauseFactor times as long as it took, up to
+	// An open page is rendered every leastPause. A page that takes long to render waits pauseFactor times as long as it took, up to
 	// mostPause, so that a large job costs its node no more than a small one.
 	leastPause, mostPause = 2 * time.Second, 10 * time.Second
 	pauseFactor           = 200
@@ -35,7 +35,7 @@ func (v *visit) follow(load loader) {
 	defer context.AfterFunc(v.open, cancel)()
 	v.r = v.r.WithContext(ctx)
 	v.w.Header().Set("Content-Type", eventStream)
-	v.w.Header().Set("X-Accel-Buffering", "no") // nginx would wait for more
+	v.w.Header().Set("X-Accel-Buffering", "no") // without this header, nginx would buffer the events
 	if full {
 		v.send("trouble", fmt.Sprintf("This node already updates %d open pages, which is its limit.", maxStreams))
 		v.send("end", "")

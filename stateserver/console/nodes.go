@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	// probeWait is how long a voter may take to accept a connection, and probeLife how long its answer holds for all pages.
+	// probeWait is how long a voter may take to accept a connection, and probeLife is how long all pages reuse the result.
 	probeWait, probeLife = time.Second, 3 * time.Second
 	// agentSilence is how long an agent may be silent before it counts as away.
 	agentSilence = 15 * time.Second
 )
 
-// probes find the voters that are down, which the services do not report.
+// The probes find the voters that are down, which the services do not report.
 type probes struct {
 	mu      sync.Mutex
 	at      time.Time

@@ -22,7 +22,8 @@ import (
 const (
 	// callbackPath is where the issuer sends the browser back to.
 	callbackPath = "/sign-in/callback"
-	// google refuses the scope offline_access. It gives a refresh token for access_type=offline, and only when it has asked for consent.
+	// Google refuses the scope offline_access. It gives a refresh token for access_type=offline, and only when it has asked for
+	// consent.
 	google = "https://accounts.google.com"
 	// issuerWait bounds an exchange with the issuer.
 	issuerWait = 10 * time.Second

@@ -74,7 +74,7 @@ func splitTable(c *jobview.Chain) *table {
 	}
 	slices.SortFunc(splits, func(a, b split) int {
 		byLag := 0
-		if len(splits) > maxRows { // those that matter are shown
+		if len(splits) > maxRows { // only the properties that matter are shown
 			byLag = cmp.Compare(b.GetHighWatermark()-b.GetNextOffset(), a.GetHighWatermark()-a.GetNextOffset())
 		}
 		return cmp.Or(byLag, cmp.Compare(a.GetTopic(), b.GetTopic()), cmp.Compare(a.GetPartition(), b.GetPartition()))
@@ -128,7 +128,7 @@ func (j *job) operatorTable(operators []*holdfastv1.Operator) *table {
 	return t.compact()
 }
 
-// outside returns what an operator reads or writes.
+// outside returns the external system that an operator reads or writes.
 func outside(o *holdfastv1.Operator) cell {
 	switch source, sink := o.GetSource(), o.GetSink(); {
 	case source.GetTopicPattern() != "":

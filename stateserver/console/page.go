@@ -28,7 +28,7 @@ type page struct {
 	Notices       []notice
 	Tabs, SubTabs []link
 	Blocks        []block
-	// Live pages are kept up to date. Narrow ones are a single form.
+	// Live is set if the page is kept up to date. Narrow is set if the page is a single form.
 	Live, Narrow bool
 
 	status int // of HTTP; 0 is 200
@@ -87,10 +87,10 @@ type fact struct {
 
 type cell struct {
 	Text string
-	// Path turns the cell into a link, and Tone into a badge.
+	// Path turns the cell into a link, and Tone turns it into a badge.
 	Path string
 	Tone tone
-	// Code says that the text is a user's, or an id.
+	// Code is set if the text comes from a user, or is an id.
 	Code bool
 	// Note stands below the text.
 	Note string
@@ -116,11 +116,11 @@ type column struct {
 	Class string
 }
 
-// placed is a cell in its column.
+// The type placed is a cell together with its column.
 type placed struct {
 	Column column
 	Cell   cell
-	// Absent ones take no room on a narrow screen.
+	// Absent cells take no room on a narrow screen.
 	Absent bool
 }
 

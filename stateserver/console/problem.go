@@ -83,7 +83,7 @@ func sentence(message string) string {
 	if message == "" {
 		return ""
 	}
-	// A first word that is not all small letters may be somebody's name.
+	// A first word that is not all lower case may be somebody's name.
 	if first, _, _ := strings.Cut(message, " "); first != "" && strings.Trim(first, "abcdefghijklmnopqrstuvwxyz") == "" {
 		message = strings.ToUpper(message[:1]) + message[1:]
 	}

@@ -43,7 +43,7 @@ type loader func(*visit) (*page, error)
 // public serves a page to everybody.
 func (c *Console) public(load loader) http.HandlerFunc { return c.serve(load, false) }
 
-// serve serves a page. If private is set, it reads a form only from a visitor who is known.
+// serve serves a page. If the flag private is set, it reads a form only from a visitor who is known.
 func (c *Console) serve(load loader, private bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v := &visit{Console: c, w: w, r: r, ctx: r.Context(), who: access.Identity{Anonymous: true}}

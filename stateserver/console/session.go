@@ -19,9 +19,9 @@ const (
 	sessionLife = 12 * time.Hour
 	// maxSessions limits the sessions of a node. A new session replaces the oldest one.
 	maxSessions = 4096
-	// renewBefore is how long before it expires a token is renewed.
+	// renewBefore is how long before its expiry a token is renewed.
 	renewBefore = 30 * time.Second
-	// formTokenField is the field of a form that shows that the console has made it.
+	// formTokenField names the form field which proves that the console made the form.
 	formTokenField = "form_token"
 )
 
@@ -33,7 +33,7 @@ type session struct {
 
 	mu    sync.Mutex
 	token string
-	// renew gets the next token before the current one expires. It is nil if there is no way to.
+	// renew gets the next token before the current one expires. It is nil if the token cannot be renewed.
 	renew   func(context.Context) (token string, expires time.Time, err error)
 	expires time.Time
 }
@@ -118,7 +118,7 @@ func (s *sessions) issued(browser, token string) bool {
 	return hmac.Equal([]byte(token), []byte(s.formToken(browser)))
 }
 
-// secure reports whether the browser speaks HTTPS, with the node or with a proxy before it.
+// secure reports whether the browser speaks HTTPS, with the node or with a proxy in front of the node.
 func (v *visit) secure() bool { return v.cfg.TLS || v.r.Header.Get("X-Forwarded-Proto") == "https" }
 
 // cookieName returns a name that is unique to this node, because browsers share cookies among the ports of a host.

@@ -77,7 +77,8 @@ func (v *visit) signInFailed(next string, err error) (*page, error) {
 	return p, nil
 }
 
-// signOut ends the session, and sends the browser on to end the one at the issuer, which would otherwise sign it in again without asking.
+// signOut ends the session, and sends the browser on to end the issuer's own session. The issuer would otherwise sign the browser
+// in again without asking.
 func signOut(v *visit) (*page, error) {
 	s := v.sessions.find(v.browser)
 	v.sessions.remove(v.browser)

@@ -52,7 +52,8 @@ func (j *job) states() (all []state) {
 	return all
 }
 
-// from returns the origin that the address names. Operator state is never live: it is in the memory of its process.
+// The method from returns the origin that the address names. Operator state can never be read live, because it is in the memory of
+// its process.
 func (r *reader) from() string {
 	from := cmp.Or(r.query("directory"), r.query("from"), fromLive)
 	if from == fromLive && r.declared.OperatorState != nil {

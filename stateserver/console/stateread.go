@@ -68,7 +68,7 @@ func definition(d *holdfastv1.OperatorDefinition) string {
 	}
 }
 
-// origin is where a state is read: in a directory, else in a checkpoint of the job, else live.
+// origin says where a state is read: in a directory if one is set, otherwise in a checkpoint of the job, and otherwise live.
 type origin struct {
 	path       string
 	checkpoint uint64
@@ -210,8 +210,8 @@ func (r *reader) get(o origin, typed string) (found []*holdfastv1.StateEntry, er
 	return slices.DeleteFunc(answer.GetEntries(), func(e *holdfastv1.StateEntry) bool { return !e.GetFound() }), err
 }
 
-// at calls read for the origin that the user has named. If the latest checkpoint is replaced meanwhile, it calls read again with
-// the newer one.
+// The method at calls the function read for the origin that the user has named. If the latest checkpoint is replaced meanwhile, it
+// calls the function again with the newer checkpoint.
 func (r *reader) at(from string, read func(origin) error) (origin, error) {
 	const tries = 3
 	for try := 1; ; try++ {

@@ -62,7 +62,7 @@ func (j *job) noticeTable() *table {
 	return t.compact()
 }
 
-// lateIn counts the late records of a chain. A program whose library keeps no totals counts since its attempts began.
+// lateIn counts the late records of a chain. If the program's library keeps no totals, the count covers only the current attempts.
 func (j *job) lateIn(c *jobview.Chain) (late uint64) {
 	if len(j.GetTotals()) == 0 {
 		return c.Late

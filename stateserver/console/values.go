@@ -148,7 +148,7 @@ func valueText(v any) string {
 	return fmt.Sprint(v)
 }
 
-// shown returns a decoded value on a page.
+// shown formats a decoded value for a page.
 func shown(v any) cell {
 	whole := valueText(v)
 	c := cell{Text: cut(whole, shownLength), Code: true}

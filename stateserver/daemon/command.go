@@ -54,7 +54,7 @@ func MainWithConnectors(added ...connector.Entry) {
 	})
 }
 
-// mainWith runs holdfastd with a configuration that extend has changed.
+// mainWith runs holdfastd with a configuration that the function extend has changed.
 func mainWith(extend func(*Config) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -73,7 +73,7 @@ func mainWith(extend func(*Config) error) {
 	}
 }
 
-// command builds the command line around run. started reports whether the configuration was valid.
+// command builds the command line around the function run. The result started reports whether the configuration was valid.
 func command(run func(context.Context, Config) error) (cmd *cobra.Command, started *bool) {
 	var file string
 	var given *flags.Set

@@ -21,14 +21,13 @@ import (
 
 // Config holds all settings of a node.
 type Config struct {
-	// DataDir holds the node's identity, log and snapshots. One node a
-	// directory.
+	// DataDir holds the node's identity, log and snapshots. Each node needs its own directory.
 	DataDir string
 	// Name is the node's name in InitialCluster and in messages.
 	Name string
 	// Listen is where clients connect, host:port; port 0 takes a free one.
 	Listen string
-	// ListenSocket is the path of a Unix socket for clients on this machine; empty: none.
+	// ListenSocket is the path of a Unix socket for clients on this machine. If it is empty, there is no socket.
 	ListenSocket string
 	// Advertise is the address that is announced to clients. The default is the bound address.
 	Advertise string
@@ -36,8 +35,8 @@ type Config struct {
 	PeerListen string
 	// PeerAdvertise is the address that is announced to other nodes. The default is the bound address.
 	PeerAdvertise string
-	// InitialCluster names the first members, as name=host:port of their peer
-	// addresses, joined by commas. Empty: a cluster of this node alone.
+	// InitialCluster names the first members, as name=host:port of their peer addresses, joined by commas. If it is empty, this
+	// node forms a cluster alone.
 	InitialCluster string
 	// Join makes a new data directory wait to be added to a cluster that runs.
 	Join bool
@@ -47,10 +46,10 @@ type Config struct {
 	JoinAddresses []string
 	// InsecureListen allows addresses other than loopback for ports without TLS.
 	InsecureListen bool
-	// MetricsListen is where /metrics, /healthz and /readyz are served, host:port;
-	// empty: nowhere.
+	// MetricsListen is where /metrics, /healthz and /readyz are served, host:port. If it is empty, they are not served.
 	MetricsListen string
-	// RESTListen and ConsoleListen are where the REST API and the web console are served, host:port; empty: nowhere.
+	// RESTListen and ConsoleListen are where the REST API and the web console are served, host:port. An empty address turns that
+	// port off.
 	RESTListen, ConsoleListen string
 	// Tracing says where traces go.
 	Tracing config.Tracing
@@ -104,24 +103,23 @@ type Config struct {
 	StateDiskBytes int64
 	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
 	NoStandbyCopies bool
-	// MemoryBudget is the memory that all jobs together may use on this node. 0: two thirds of the heap.
+	// MemoryBudget is the memory that all jobs together may use on this node. Zero means two thirds of the heap.
 	MemoryBudget int64
 	// SpoolBytes limits a subtask's output since its newest completed checkpoint. 0 means 64 MiB.
 	SpoolBytes int64
-	// SecretsDir has the files that properties of sinks may name; empty: none.
+	// SecretsDir is the directory with the files that properties of sinks may name. It may be empty.
 	SecretsDir string
-	// Publish publishes the output of completed checkpoints. nil: into Kafka.
+	// Publish publishes the output of completed checkpoints. If it is nil, the output is published to Kafka.
 	Publish output.PublishFunc
 	// StateOption looks up configuration values for the backends. It may be nil.
 	StateOption func(key string) string
-	// Backends are the state backends that jobs may name beside memory. nil:
-	// DefaultBackends.
+	// Backends are the state backends that jobs may name in addition to memory. Nil means DefaultBackends.
 	Backends *backend.Registry
 	// Connectors are added to the connectors of the project.
 	Connectors []connector.Entry
 
-	// MaxClusterVersion holds the cluster version down, so that a downgrade stays
-	// possible; 0: the highest that the build supports.
+	// MaxClusterVersion caps the cluster version, so that a downgrade stays possible. Zero means the highest version that the build
+	// supports.
 	MaxClusterVersion uint64
 
 	// Clock is the wall clock for displayed times. It is read only once. The default is time.Now.

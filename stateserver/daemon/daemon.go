@@ -53,7 +53,7 @@ type nodeFile struct {
 	PeerAddress   string `json:"peer_address"`
 	// MetricsAddress is empty where there is none.
 	MetricsAddress string `json:"metrics_address,omitempty"`
-	// RESTAddress and ConsoleAddress are also empty if those ports are off.
+	// RESTAddress and ConsoleAddress are empty if those ports are off.
 	RESTAddress    string `json:"rest_address,omitempty"`
 	ConsoleAddress string `json:"console_address,omitempty"`
 }
@@ -179,8 +179,8 @@ func (d *Daemon) IsLeader() bool { return d.store.IsLeader() }
 // Snapshot takes a snapshot of the log now.
 func (d *Daemon) Snapshot() error { return d.store.Snapshot() }
 
-// Close drains the node: it hands over leadership, moves the operators away, and then stops. In this order other nodes can reach the next
-// leader while this node still answers, and operators resume under a leader that stays.
+// Close drains the node: it hands over leadership, moves the workers away, and then stops. In this order other nodes can reach the
+// next leader while this node still answers, and workers resume under a leader that stays.
 func (d *Daemon) Close() error {
 	within := func(limit time.Duration, step func(context.Context)) {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// busyGarbage is how much a busy node may allocate between two garbage collections, however small its heap is. By default Go collects
-	// whenever the heap has doubled, which a node that only passes records on does dozens of times a second.
+	// busyGarbage is how much a busy node may allocate between two garbage collections, however small its heap is. By default Go
+	// collects whenever the heap has doubled, which happens dozens of times a second on a node that only forwards records.
 	busyGarbage = 48 << 20
 	// busyRate is how many bytes a second a node must allocate to count as busy.
 	busyRate = 64 << 20
@@ -41,7 +41,8 @@ func paceCollections() {
 	adjust(usualPercent)
 }
 
-// gcPercent returns the value of GOGC for a heap with the given live bytes, in a process that allocates rate bytes per second.
+// gcPercent returns the value of GOGC for a heap with the given live bytes, in a process that allocates the given number of bytes
+// per second.
 func gcPercent(live uint64, rate float64) int {
 	if rate < busyRate {
 		return usualPercent

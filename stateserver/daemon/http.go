@@ -129,7 +129,7 @@ func (p *httpPort) address() string {
 	return p.lis.Addr().String()
 }
 
-// health answers 200 with the text from check, or 503 with its error.
+// health answers 200 with the text from the function check, or 503 with its error.
 func health(check func() (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")

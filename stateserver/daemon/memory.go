@@ -16,7 +16,7 @@ import (
 // memoryLimit is a hard limit on this process's memory. A process that exceeds it is killed or crashes.
 type memoryLimit struct {
 	bytes int64 // math.MaxInt64: none
-	// by names the source of the limit, such as cgroup or RLIMIT_DATA.
+	// The field by names the source of the limit, such as cgroup or RLIMIT_DATA.
 	by string
 }
 
@@ -41,8 +41,8 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 // count: thread stacks, its own tables, and allocations during a collection.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
 
-// memoryBudget returns what jobs may use: unless the user has set it, two thirds of the heap. The rest is for the Raft log, for connections, and
-// for garbage. Without a limit the heap may grow as far as the memory of the machine allows.
+// memoryBudget returns the memory that jobs may use. Unless the user has set it, that is two thirds of the heap. The rest is for
+// the Raft log, for connections, and for garbage. Without a limit the heap may grow as far as the memory of the machine allows.
 func (c Config) memoryBudget() int64 {
 	if c.MemoryBudget > 0 {
 		return c.MemoryBudget
@@ -54,8 +54,8 @@ func (c Config) memoryBudget() int64 {
 	return heap / 3 * 2
 }
 
-// defaultCache returns the cache of a node whose user has set none: the usual size, or a fifth of the budget if that is more, as far as the
-// heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
+// defaultCache returns the cache size for a node whose user has set none: the usual size, or a fifth of the budget if that is more,
+// as far as the heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
 func defaultCache(usual, budget, heap int64) int64 {
 	const unknown = math.MaxInt64 / 2 // a budget this large says that the memory of the machine is not known
 	if budget < unknown {

@@ -66,7 +66,7 @@ func (w *webPorts) serve(cfg Config, s *stateserver.Server) error {
 	return nil
 }
 
-// close may be called again.
+// The method close may be called more than once.
 func (w *webPorts) close() {
 	w.rest.close()
 	w.console.close()

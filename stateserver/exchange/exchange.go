@@ -63,12 +63,13 @@ type Exchange struct {
 	limits limits // of its queues
 
 	mu sync.RWMutex
-	// open holds all open ports. total sums the counters of closed ports.
+	// The field open holds all open ports. The field total sums the counters of closed ports.
 	open  map[*Port]bool
 	total Counters
 	// ports holds the open ports of subtasks with inputs.
 	ports map[uint64]*Port
-	// early holds the frames that arrived before their subtask's port was opened. ended holds the epochs whose ports were closed.
+	// The field early holds the frames that arrived before their subtask's port was opened. The field ended holds the epochs whose
+	// ports were closed.
 	early map[uint64]*early
 	ended map[uint64]ended
 	// lingering holds finished senders whose frames other nodes have not acknowledged yet.
@@ -78,11 +79,11 @@ type Exchange struct {
 	streams uint64
 }
 
-// early holds, in order, the frames of an epoch that this node has not started yet.
+// The type early holds, in order, the frames of an epoch that this node has not started yet.
 type early struct {
 	epoch  uint64
 	frames []earlyFrame
-	// from is the origin of each sender's newest frame, and received is that frame's number.
+	// The field from is the origin of each sender's newest frame, and the field received is that frame's number.
 	from     map[uint64]origin
 	received map[uint64]uint64
 }
@@ -92,7 +93,7 @@ type earlyFrame struct {
 	f      *frame
 }
 
-// ended is a port that was closed.
+// The type ended describes a port that was closed.
 type ended struct {
 	epoch    uint64
 	finished bool // its senders still need their acknowledgements
@@ -146,7 +147,7 @@ func (x *Exchange) register(p *Port) (answers []answer) {
 	return answers
 }
 
-// closed records that a port is closed, so that its frames are dropped. finished is set if the subtask has finished.
+// closed records that a port is closed, so that its frames are dropped. The flag finished is set if the subtask has finished.
 func (x *Exchange) closed(p *Port, finished bool) {
 	c := p.Counters()
 	x.mu.Lock()
@@ -206,9 +207,9 @@ func (x *Exchange) keep(w way, f *frame, from origin) (p *Port, through uint64) 
 	return nil, 0
 }
 
-// Sweep drops the data of epochs that have ended. Call it once a second. epochOf returns the epoch of the newest entry that this node has
-// applied for a subtask, even a finished one. If the job has ended or is not in the log, epochOf returns the index that this node has applied,
-// since any later entry has a higher one.
+// Sweep drops the data of epochs that have ended. Call it once a second. The function epochOf returns the epoch of the newest entry
+// that this node has applied for a subtask, even a finished one. If the job has ended or is not in the log, epochOf returns the
+// index that this node has applied, since any later entry has a higher one.
 func (x *Exchange) Sweep(epochOf func(subtask uint64) uint64) {
 	x.mu.RLock()
 	now := map[uint64]uint64{}

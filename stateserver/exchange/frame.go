@@ -43,7 +43,7 @@ func costOf(b *holdfastv1.OutputBatch) int {
 	return frameCost + recordCost*len(b.KeyLengths) + len(b.Keys) + len(b.Values) + originBytes(b)
 }
 
-// wireBytes returns an upper bound on the encoded size of a batch. The result is exact if the estimate exceeds limit.
+// wireBytes returns an upper bound on the encoded size of a batch. The result is exact if the estimate exceeds the given limit.
 func wireBytes(b *holdfastv1.OutputBatch, limit int) int {
 	// Two lengths of at most 5 bytes, a timestamp of 10, and an origin of 15.
 	if n := 35*len(b.KeyLengths) + len(b.Keys) + len(b.Values) + 64 + originBytes(b); n <= limit {

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// manyLooks is roughly how many keys are sampled between two calls of take. A fast subtask samples only some of its keys.
+	// manyLooks is roughly how many keys are sampled between two calls of the method take. A fast subtask samples only some of its
+	// keys.
 	manyLooks, firstEvery = 1000, 32
 	// maxCounted bounds the keys that are counted, and maxKeyShown the bytes that are kept of each.
 	maxCounted, maxKeyShown = 64, 100
@@ -18,13 +19,14 @@ const (
 	maxHot               = 3
 )
 
-// hotKeys finds the keys that most records of a subtask have, among a sample of them, by the algorithm of Misra and Gries (1982): no key
-// is overstated, and none understated by more than 2 % of the sample. A record of a fast subtask costs about a nanosecond.
+// hotKeys finds the keys that are most frequent in a sample of a subtask's records. It uses the algorithm of Misra and Gries
+// (1982): no key's count is too high, and none is too low by more than 2 % of the sample. A record of a fast subtask costs about a
+// nanosecond.
 type hotKeys struct {
 	counts map[string]int
 	looks  int
-	// records counts the records since the last call of take. One record in every is sampled, and skip is the number of records
-	// before the next sample.
+	// The field records counts the records since the last call of the method take. The field every is the sampling interval, in
+	// records, and the field skip is the number of records before the next sample.
 	records, every, skip int
 }
 

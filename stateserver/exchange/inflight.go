@@ -73,8 +73,8 @@ func (p *Port) InFlight(checkpoint uint64) *InFlight {
 	return nil
 }
 
-// Restore queues the in-flight records of the restored checkpoint ahead of all new input (rule X12). old has the records of all subtasks, in
-// order. Call it before Begin.
+// Restore queues the in-flight records of the restored checkpoint ahead of all new input (rule X12). The parameter old has the
+// records of all subtasks, in order. Call it before Begin.
 func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	if p.in == nil {
 		return
@@ -225,8 +225,8 @@ func (q *queue) beginCut(checkpoint uint64) {
 }
 
 // fly collects the in-flight records of an unaligned checkpoint, starting at the given record of an input. It returns false if the
-// client has already processed that input, or was never sent it. Held frames come after the barriers, and are not in the line yet.
-// The caller holds mu.
+// client has already processed that input, or was never sent it. Held frames come after the barriers, and are not in the queue's
+// line yet. The caller holds mu.
 func (q *queue) fly(seq uint64, record uint32) bool {
 	f := &InFlight{
 		checkpoint: q.newest, done: make(chan struct{}),

@@ -81,7 +81,7 @@ type pace struct {
 	busy  time.Duration
 	// lastDone is when its newest input was processed.
 	lastDone time.Time
-	// quickest is the shortest time for an input since W was last at its minimum.
+	// The field quickest is the shortest processing time of an input since W was last at its minimum.
 	quickest time.Duration
 }
 
@@ -89,8 +89,8 @@ type pace struct {
 // input, up to longestHorizon. Otherwise such a client would get its records one by one.
 const fixedShare, longestHorizon = 3, 30 * time.Second
 
-// follow records a processed input, and sets W to the amount that the client processes in limits.horizon. An aligned checkpoint
-// waits for that much. The caller holds mu.
+// follow records a processed input, and sets W to the amount that the client processes in limits.horizon. An aligned checkpoint has
+// to wait until that amount is processed. The caller holds mu.
 func (q *queue) follow(g *given) {
 	if q.limits.firstBytes == 0 {
 		return

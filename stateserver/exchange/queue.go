@@ -54,19 +54,20 @@ type queue struct {
 	keys   hotKeys
 	inlets []*inlet // by the order of the senders in the assignment
 	of     map[uint64]*inlet
-	begun  bool // the client has received its Assign
+	begun  bool // the client has received its Assign message
 	closed bool
 	failed *holdfastv1.Error
 
-	// line holds the frames that may go to the client, in order. The first open of them are acknowledged.
+	// The field line holds the frames that may go to the client, in order. The field open counts the frames at its start that have
+	// been acknowledged.
 	line fifo[entry]
 	open int
-	// window is W. short is set if a frame has had to wait since W last changed.
+	// The field window is W. The field short is set if a frame has had to wait since W last changed.
 	window int
 	short  bool
 	pace   pace
-	// hand holds the inputs that the client has received. It also holds barriers and ends, which take effect once the client has
-	// processed the inputs before them.
+	// The field hand holds the inputs that the client has received. It also holds barriers and ends, which take effect once the
+	// client has processed the inputs before them.
 	hand         fifo[given]
 	handInputs   int
 	handBytes    int
@@ -78,7 +79,7 @@ type queue struct {
 	ends         int       // senders whose end has been reached
 	newest       uint64    // the newest checkpoint of which a barrier has arrived (rule X9)
 	began        time.Time // when its first barrier arrived
-	over         uint64    // the newest checkpoint that holds back no frames, being cut here or decided
+	over         uint64    // the newest checkpoint that holds back no frames, because it has been cut here or is decided
 	pending      uint64    // checkpoint that this node has seen pending
 	mayFly       int       // bytes that may be in flight at its cut; 0 means aligned
 	early        uint64    // the newest checkpoint that is taken unaligned
@@ -103,25 +104,26 @@ type inlet struct {
 	answered uint64
 	told     uint64
 	due      bool // it is in queue.due
-	// While holding is set, held collects the frames that follow a barrier.
+	// While the flag holding is set, the frames that follow a barrier are collected in the field held.
 	holding bool
 	held    fifo[*frame]
 	barrier uint64 // the newest barrier that has arrived
 	counted uint64 // the newest barrier before which everything is processed
-	// finished is set once the sender's last frame has arrived, and gone once everything before that frame is processed.
+	// The flag finished is set once the sender's last frame has arrived. The flag gone is set once everything before that frame is
+	// processed.
 	finished, gone bool
 	// passedTime is the sender's newest watermark that the input being built has overtaken.
 	passedTime int64
 }
 
-// entry is a frame in the line. at is the value of queue.came before the frame arrived.
+// entry is a frame in the line. The field at is the value of queue.came before the frame arrived.
 type entry struct {
 	f  *frame
 	in *inlet
 	at int
 }
 
-// given is an input that the client has received, or a barrier, an end or a watermark that follows such an input.
+// The type given describes an input that the client has received, or a barrier, an end or a watermark that follows such an input.
 type given struct {
 	seq   uint64 // 0: it is no input
 	since time.Time
@@ -130,7 +132,7 @@ type given struct {
 	batch *holdfastv1.OutputBatch
 	f     *frame
 	in    *inlet
-	// mark is the number of a watermark, and time is its value. A watermark follows an input.
+	// The field mark is the number of a watermark, and the field time is its value. A watermark follows an input.
 	mark  uint64
 	time  watermark.Mark
 	after uint64
@@ -234,7 +236,7 @@ func (q *queue) release() {
 }
 
 // advance acknowledges the frames that fit into the window (rule X5), and wakes the port if it has work. The caller itself delivers
-// the acknowledgements of the sender own. The caller holds mu.
+// the acknowledgements of the sender in the parameter own. The caller holds mu.
 func (q *queue) advance(own *inlet) {
 	q.account()
 	for q.open < q.line.len() {

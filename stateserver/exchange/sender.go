@@ -54,8 +54,8 @@ type channel struct {
 	s *sender
 	// link leads to the target's node. It is nil if the target is on this node.
 	link *nodeLink
-	// number is the newest frame's number, and open holds the unacknowledged frames. The first sent of those have been written to
-	// the link's stream. The sender's mu guards these fields.
+	// The field number is the newest frame's number, and the field open holds the unacknowledged frames. The field sent counts how
+	// many of those have been written to the link's stream. The sender's mu guards these fields.
 	number uint64
 	open   fifo[*frame]
 	sent   int
@@ -189,7 +189,7 @@ func (s *sender) finish() {
 	}
 }
 
-// answer implements answerer. The target has room for the frames after through.
+// answer implements answerer. The target has room for the frames after the given frame number.
 func (c *channel) answer(_ way, through uint64) {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
@@ -304,7 +304,7 @@ func (c *channel) take() (f *frame, more bool) {
 	return f, c.sent < c.open.len()
 }
 
-// again marks all unacknowledged frames for resending on a new stream.
+// The method again marks all unacknowledged frames for resending on a new stream.
 func (c *channel) again() {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()

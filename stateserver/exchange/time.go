@@ -11,13 +11,13 @@ import (
 
 // queueTime tracks the event time of the input that a queue gives to its client (rule X13). The queue's mu guards it.
 type queueTime struct {
-	// least is the minimum over all senders, by inlet.index. A sender that has ended stays in it, at the end of time.
+	// The field least is the minimum over all senders, by inlet.index. A sender that has ended stays in it, at the end of time.
 	least *watermark.Least
-	// told is the newest watermark sent to the client. marks counts the watermarks sent, and passed counts those that the client
-	// has passed on.
+	// The field told is the newest watermark sent to the client. The field marks counts the watermarks sent, and the field passed
+	// counts those that the client has passed on.
 	told          watermark.Mark
 	marks, passed uint64
-	// done is the newest watermark that the client has passed on and before which all records are processed.
+	// The field done is the newest watermark that the client has passed on and before which all records are processed.
 	done watermark.Mark
 	// endsLoading is the number of the watermark that has told the client that its tables are read, or 0.
 	endsLoading uint64

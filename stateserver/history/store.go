@@ -18,7 +18,7 @@ const (
 	Step = 5 * time.Second
 	// retention is how long a frame is kept.
 	retention = time.Hour
-	// maxSamples is an hour of 1,000 jobs.
+	// maxSamples is the number of samples that 1,000 jobs produce in an hour.
 	maxSamples = 1000 * int(retention/Step)
 	// copySamples is the number of samples at which an answer to another voter ends.
 	copySamples = 5000

@@ -24,7 +24,8 @@ func (t *timeline) add(timeMs int64, kind holdfastv1.JobEventKind, format string
 	return e
 }
 
-// Timeline returns what has happened to a job, oldest first. records holds all jobs of that name, in the order of their creation.
+// Timeline returns what has happened to a job, oldest first. The parameter records holds all jobs of that name, in the order of
+// their creation.
 func Timeline(records []*internalv1.Job, samples []*holdfastv1.JobSample) []*holdfastv1.JobEvent {
 	var t timeline
 	replaced := map[string]*internalv1.Job{}
@@ -44,7 +45,7 @@ func Timeline(records []*internalv1.Job, samples []*holdfastv1.JobSample) []*hol
 	return t.newest()
 }
 
-// addBeginning adds how a job began. before is the job that it replaced, or nil.
+// addBeginning adds how a job began. The parameter before is the job that it replaced, or nil.
 func (t *timeline) addBeginning(j, before *internalv1.Job) {
 	const release = holdfastv1.JobEventKind_JOB_EVENT_KIND_RELEASE
 	version, beganMs := fmt.Sprintf("Generation %d", coordinator.GenerationOf(j)), cmp.Or(j.BeganMs, j.CreatedMs)

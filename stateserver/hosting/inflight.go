@@ -56,8 +56,8 @@ func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject
 	return all, m.checkEdges(sub, all)
 }
 
-// reroute addresses records to the input that takes them in this version: one of their operator or, if that is gone, that of the only
-// new operator that reads from their sender. It returns false if there is none.
+// reroute addresses records to the input that takes them in this version of the job. That is an input of their operator or, if that
+// operator is gone, the input of the only new operator that reads from their sender. It returns false if there is no such input.
 func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func(uid string) bool) bool {
 	if input, from, ok := coordinator.InputFor(spec, r.OperatorUid, r.Input, r.FromUid); ok {
 		r.Input, r.FromUid = input, from

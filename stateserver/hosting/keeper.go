@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// KeepCopies makes a store follow the log until ctx ends (rules F1 and F5). It deletes the copies that no checkpoint names and, if standby is
-// set, downloads those of which this node is the keeper. It starts when caughtUp is closed, because an old log would not name the newest files.
+// KeepCopies makes a store follow the log until ctx ends (rules F1 and F5). It deletes the copies that no checkpoint names and, if
+// the flag standby is set, downloads the files of which this node is the keeper. It starts when caughtUp is closed, because an old
+// log would not name the newest files.
 func (m *States) KeepCopies(ctx context.Context, store *filestore.Store, caughtUp <-chan struct{}, standby bool) {
 	select {
 	case <-caughtUp:
@@ -36,7 +37,7 @@ type keeper struct {
 	m       *States
 	store   *filestore.Store
 	standby bool
-	// kept has the references by the names of the files, which are unique in a cluster.
+	// The field kept holds the references by file name. File names are unique in a cluster.
 	kept map[string]*filestore.File
 }
 
@@ -64,7 +65,7 @@ func (k *keeper) follow(ctx context.Context) map[filestore.Hash]bool {
 	return named
 }
 
-// keep adds the shared files of a subtask to kept, and starts the downloads of new ones.
+// keep adds the shared files of a subtask to the map kept, and starts the downloads of new ones.
 func (k *keeper) keep(ctx context.Context, of coordinator.NamedFiles, kept map[string]*filestore.File) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Within makes the states keep to a budget, of which each backend that has a cache takes cacheBytes. Call it before any state is opened.
+// Within makes the states stay within a memory budget. Each backend that has a cache takes cacheBytes of that budget. Call it
+// before any state is opened.
 func (m *States) Within(b *budget.Budget, cacheBytes int64) {
 	m.memory = b
 	if b != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
-// files is jobfiles.Directories.Files, with the nodes that may have copies of the subtask's files.
+// files is like jobfiles.Directories.Files, and adds the nodes that may have copies of the subtask's files.
 func (m *States) files(ctx context.Context, directoryID string, subtask uint64, c *holdfastv1.CheckpointConfig, token, checkpoint uint64) (*jobfiles.Files, error) {
 	files, err := m.directories.Files(ctx, directoryID, subtask, c, token, checkpoint)
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 	processorShare = 0.25
 	// pauseShare is the part of the time for which queries may hold up subtasks or the log.
 	pauseShare = 0.1
-	// shareBurst is for how long an unused share is saved up.
+	// shareBurst is how long an unused share can be saved up.
 	shareBurst = time.Second
 	// callCost is charged to each read for the calls that carry it.
 	callCost = 100 * time.Microsecond
@@ -58,7 +58,7 @@ func newShares() *queryShares {
 	return &queryShares{processors: share{rate: processorShare * float64(runtime.GOMAXPROCS(0))}, pauses: share{rate: pauseShare}, walks: semaphore.NewWeighted(maxWalks)}
 }
 
-// wait returns when a read may begin. pauses says whether the read will hold up a subtask or the log.
+// wait returns when a read may begin. The flag pauses says whether the read will hold up a subtask or the log.
 func (s *queryShares) wait(ctx context.Context, r *internalv1.ReadStateRequest, pauses bool) error {
 	delay := s.processors.delay(time.Now())
 	if pauses {
@@ -78,7 +78,7 @@ func (s *queryShares) wait(ctx context.Context, r *internalv1.ReadStateRequest, 
 	}
 }
 
-// charge accounts for a read that has just ended, with at most limit.
+// charge accounts for a read that has just ended. It charges at most the given limit.
 func (s *queryShares) charge(r *internalv1.ReadStateRequest, began time.Time, limit time.Duration) {
 	if r.Query {
 		s.processors.charge(time.Now(), callCost+min(time.Since(began), limit))

@@ -21,18 +21,18 @@ const (
 	maxViews = 32
 	// viewIdle is how long an unused view stays open.
 	viewIdle = time.Minute
-	// A read of a view that takes longer than viewCost, and rowCost for each row, has waited for files instead of using a processor.
+	// A read of a view that takes longer than viewCost plus rowCost for each row has waited for files instead of using a processor.
 	viewCost, rowCost = 10 * time.Millisecond, 50 * time.Microsecond
 )
 
 // view is one subtask in a completed checkpoint, open for reads (rule F15).
 type view struct {
 	subtask, checkpoint uint64
-	// views.mu guards users and used.
+	// views.mu guards the fields users and used.
 	users int
 	used  time.Time
 
-	// turn guards the other fields. state is nil while the view is closed.
+	// The lock turn guards the other fields. The field state is nil while the view is closed.
 	turn  *semaphore.Weighted
 	state backend.State
 	space keyedstate.SpaceConfig
@@ -72,7 +72,7 @@ func (vs *views) release(v *view) {
 	vs.trim(func(*view) bool { return true })
 }
 
-// trim closes the unused views that keep rejects, and those beyond maxViews.
+// trim closes the unused views that the function keep rejects, and those beyond maxViews.
 func (vs *views) trim(keep func(*view) bool) {
 	var dropped []*view
 	vs.mu.Lock()

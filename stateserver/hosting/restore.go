@@ -143,7 +143,7 @@ func (m *States) fillFromSnapshot(ctx context.Context, sub *subject, st backend.
 	return m.readSnapshot(ctx, sub, st, func(es backend.Entries) error { return st.Load(ctx, es) })
 }
 
-// readSnapshot yields what the snapshot of a job has for a subtask, apart from the states that st adopts. st may be nil.
+// readSnapshot yields the entries of a subtask in a job's snapshot, apart from the states that st adopts. st may be nil.
 func (m *States) readSnapshot(ctx context.Context, sub *subject, st backend.State, take func(backend.Entries) error) error {
 	r, err := m.openRestore(ctx, sub)
 	if err != nil {

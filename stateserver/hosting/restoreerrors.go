@@ -17,7 +17,7 @@ const (
 	// RestorePatience is how long a node retries a restore that the storage refuses, in case a mount appears, a role is renewed or
 	// a clock is set. After that the job is suspended, so that the user notices.
 	RestorePatience = 5 * time.Minute
-	// elsewhereAfter is when other nodes are asked whether they see the snapshot.
+	// elsewhereAfter is the delay after which other nodes are asked whether they see the snapshot.
 	elsewhereAfter = 3 * time.Second
 	// askWait is the timeout for each of those nodes.
 	askWait = time.Second

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// delegateBytes is the size of a subtask's files from which the node that has them writes its part of a savepoint.
+	// delegateBytes is a threshold for the size of a subtask's files. From this size on, the node that has the files writes the
+	// subtask's part of a savepoint.
 	delegateBytes = 8 << 20
 	// writerSilence is how long such a node may give no sign of life.
 	writerSilence = 10 * time.Second

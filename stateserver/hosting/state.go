@@ -47,7 +47,8 @@ type State struct {
 	// owner is the token of the attempt whose tasks run, or 0 for none.
 	owner atomic.Uint64
 	tasks chan task
-	// asks carries the requests of tools, one at a time. It is separate from the stream's queue, whose reader must never wait.
+	// The channel asks carries the requests of tools, one at a time. It is separate from the stream's queue, whose reader must
+	// never wait.
 	asks  chan func(st backend.State)
 	ctx   context.Context // ends with close
 	stop  context.CancelFunc
@@ -71,7 +72,7 @@ type task struct {
 
 func newState(m *States, sub *subject, st backend.State) *State {
 	ctx, stop := context.WithCancel(m.node.Context())
-	context.AfterFunc(ctx, sub.stopWaiting) // otherwise close would wait for a write that waits for disk space
+	context.AfterFunc(ctx, sub.stopWaiting) // otherwise the method close would wait for a write that waits for disk space
 	h := &State{
 		m: m, jobID: sub.view.JobID, directoryID: sub.view.DirectoryID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
 		config: sub.spec.Checkpoint, space: sub.space, names: map[uint32]string{}, timers: map[uint32]*timers.Index{}, tasks: make(chan task, queueSize), asks: make(chan func(backend.State)), ctx: ctx, stop: stop, ended: make(chan struct{}),
@@ -93,7 +94,7 @@ func newState(m *States, sub *subject, st backend.State) *State {
 	return h
 }
 
-// run does tasks until close.
+// run executes tasks until the state is closed.
 func (h *State) run(st backend.State) {
 	defer close(h.ended)
 	defer h.memory.Close()
@@ -128,7 +129,8 @@ func (h *State) run(st backend.State) {
 // maintainEvery is how often a state that has no work due is asked again.
 const maintainEvery = time.Second
 
-// maintain lets the state do one step of its own work, and returns the time until the next. Such work gets a fifth of the goroutine at most.
+// maintain lets the state do one step of its own work, and returns the time until the next step. Such work takes at most a fifth of
+// the goroutine's time.
 func (h *State) maintain(st backend.Maintainer) time.Duration {
 	if began := time.Now(); st.Maintain(h.m.node.Now().UnixMilli()) {
 		return 4 * time.Since(began)

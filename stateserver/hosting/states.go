@@ -54,7 +54,8 @@ type States struct {
 	// incarnation identifies this process.
 	incarnation string
 
-	// memory is the budget of the node, and caches has the names of the backends whose cache of cacheBytes is charged to it.
+	// memory is the budget of the node. The field caches names the backends whose caches, of cacheBytes each, are charged to that
+	// budget.
 	memory     *budget.Budget
 	cacheBytes int64
 	caches     sync.Map
@@ -125,7 +126,8 @@ type subject struct {
 	// The subtask's index, its parallelism, and the operator states of its chain.
 	index, parallelism uint32
 	operatorStates     []coordinator.DeclaredOperatorState
-	// room is backend.Spec.Room of its state. stopWaiting ends lifetime, so that the state's calls fail where they would wait.
+	// The field room is the backend.Spec.Room of the subject's state. stopWaiting ends the context lifetime, so that the state's
+	// calls fail instead of waiting.
 	lifetime    context.Context
 	room        func(n int) error
 	stopWaiting context.CancelFunc

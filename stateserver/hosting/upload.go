@@ -132,7 +132,7 @@ func (h *State) counted(checkpoint uint64) (yes bool) {
 	return yes
 }
 
-// files says where a checkpoint of the job is written.
+// files returns the storage to which a checkpoint of the job is written.
 func (h *State) files(checkpoint uint64) (config *holdfastv1.CheckpointConfig) {
 	h.m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		config = coordinator.FilesOf(h.config, view.Checkpoint(h.jobID, checkpoint))

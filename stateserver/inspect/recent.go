@@ -57,7 +57,7 @@ func (q *queue[M]) remove(i int) {
 	q.all = slices.Delete(q.all, i, i+1)
 }
 
-// change applies a change to a job, and then forgets the jobs that have been silent longest until all fit.
+// change applies a change to a job, and then forgets the jobs that have been silent longest until the rest fit into memory.
 func (r *Recent) change(job string, apply func(*recentOfJob)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

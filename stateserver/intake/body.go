@@ -43,8 +43,9 @@ func ElementBytes(m proto.Message) int64 {
 	return shapeOf(m.ProtoReflect().Descriptor()).largestElement
 }
 
-// Next returns the next message, of at most limit bytes, once there is room to decode it. Each object in it is expected to take
-// objectBytes. The room is held until the next call, or until Close. The error is io.EOF after the last message, otherwise a status.
+// Next returns the next message once there is room to decode it. The parameter limit is its maximum size in bytes. Each object in
+// it is expected to take objectBytes. The room is held until the next call, or until Close. The error is io.EOF after the last
+// message, otherwise a status.
 func (b *Body) Next(limit int, objectBytes int64) ([]byte, error) {
 	b.release()
 	message, err := b.next(limit, objectBytes)
@@ -106,8 +107,8 @@ func (b *Body) largest(limit int) int64 {
 	return min(b.request.ContentLength, int64(limit))
 }
 
-// appendGrowing is append that grows the capacity eightfold, up to largest. The built-in one grows a large slice by a quarter, and so
-// leaves four times its size as garbage.
+// appendGrowing is like append, but grows the capacity eightfold, up to a given maximum. The built-in append grows a large slice by
+// a quarter, and so leaves four times the slice's size as garbage.
 func appendGrowing(b, more []byte, largest int) []byte {
 	if size := len(b) + len(more); size > cap(b) {
 		b = append(make([]byte, 0, max(size, min(8*cap(b), largest))), b...)

@@ -20,8 +20,8 @@ const (
 	// aheadBytes is how much a connection reads while it has calls that are neither admitted nor ended. It is more than the headers
 	// of a call and a small message.
 	aheadBytes = 128 << 10
-	// strangerPause is how long a connection without a known caller then waits before it is closed. Fetching the keys of an OIDC
-	// issuer takes less.
+	// strangerPause is how long a connection without a known caller waits at that point before it is closed. Fetching the keys of
+	// an OIDC issuer takes less.
 	strangerPause = 20 * time.Second
 	// knownPause is how long the connection of a known caller waits before it continues reading. Its other streams wait just as
 	// long.
@@ -75,7 +75,8 @@ type conn struct {
 	known, closed atomic.Bool
 
 	mu sync.Mutex
-	// undecided has the calls that are neither admitted nor ended. ahead counts the bytes that were read since it was last empty.
+	// The field undecided holds the calls that are neither admitted nor ended. The field ahead counts the bytes that were read
+	// since there last were no such calls.
 	undecided []*arrival
 	ahead     int
 }

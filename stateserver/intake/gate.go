@@ -19,7 +19,8 @@ import (
 const (
 	// smallBytes is the size up to which a message needs no room, so that a flood of large requests cannot keep out `holdfast cancel`.
 	smallBytes = 16 << 10
-	// copies is how often the bytes of a message are in memory at once: as received, in one piece, and in the decoded fields.
+	// The constant copies is how many times the bytes of a message are in memory at once: as received, in one piece, and in the
+	// decoded fields.
 	copies = 3
 	// maxDepth bounds the nesting of a message. The deepest message of the API has fewer than ten levels.
 	maxDepth = 32
@@ -35,8 +36,9 @@ const (
 
 // Gate limits the memory that a node spends on reading requests. It is safe for concurrent use.
 type Gate struct {
-	// bodies is room for the bytes of messages: the node's budget. expansions is room for what their decoded form needs beyond these
-	// bytes, up to maxExpansion. A request always takes from bodies first, so two requests never wait for each other.
+	// The pool bodies has room for the bytes of messages, and is the node's budget. The pool expansions has room for the additional
+	// memory that decoded messages need, up to maxExpansion. A request always takes from the pool bodies first, so two requests
+	// never wait for each other.
 	bodies, expansions pool
 	maxExpansion       int64
 	// uploads counts the streams on which a client sends a savepoint. gRPC buffers a whole window for each of them.
@@ -50,7 +52,7 @@ type Gate struct {
 	waitLimit, readLimit time.Duration
 }
 
-// pool is room that requests share.
+// pool is an amount of memory that all requests share.
 type pool interface {
 	Take(ctx context.Context, n int64) (release func(), err error)
 	TryTake(n int64) (release func(), ok bool)
@@ -69,8 +71,8 @@ func (p fixedPool) TryTake(n int64) (release func(), ok bool) {
 	return func() { p.Release(n) }, p.TryAcquire(n)
 }
 
-// budgetPool is the part of a node's budget that requests share. A request that is larger than the whole pool waits until it is
-// alone.
+// budgetPool is the part of a node's budget that is shared by all requests. A request that is larger than the whole pool waits
+// until it is alone.
 type budgetPool struct {
 	memory *budget.Budget
 	room   *semaphore.Weighted
@@ -134,14 +136,14 @@ type claim struct {
 	gate *Gate
 
 	mu sync.Mutex
-	// held is the room in bytes, and releases give it back.
+	// The field held is the room in bytes. The functions in the field releases give that room back.
 	held     int64
 	releases []func()
 	// closed is set when the call has ended. A goroutine of the call may still be reading then.
 	closed bool
 }
 
-// takeBody takes room for a message of size bytes. Unless wait is set, it fails at once if there is none.
+// takeBody takes room for a message of the given size. Unless the flag wait is set, it fails at once if there is no room.
 func (c *claim) takeBody(ctx context.Context, size int64, wait bool) error {
 	if size <= smallBytes {
 		return nil

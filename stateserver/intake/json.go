@@ -9,7 +9,7 @@ type jsonScan struct {
 	// objectBytes is what one object takes.
 	objectBytes int64
 
-	// begun is set by the first byte that is not white space, and complete by the last bracket.
+	// The field begun is set at the first byte that is not white space, and the field complete is set at the last bracket.
 	begun, complete   bool
 	inString, escaped bool
 	depth             int
@@ -20,7 +20,7 @@ type jsonScan struct {
 	}
 	// afterObject is set while the last value was an object.
 	afterObject bool
-	// expansion is the memory that the elements take beside their content.
+	// expansion is the memory that the elements take in addition to their content.
 	expansion int64
 }
 

@@ -45,8 +45,8 @@ const (
 
 func (k kind) streamsRequests() bool { return k == upload || k == duplex }
 
-// maxPlainExpansion is what a later message of a duplex stream may take beyond its bytes without asking for room. Batches of records
-// stay below it.
+// maxPlainExpansion is the memory that a later message of a duplex stream may take beyond its bytes without asking for room.
+// Batches of records stay below it.
 const maxPlainExpansion = 16 << 20
 
 // receiver reads the messages of one call. Only one goroutine at a time may call receive.
@@ -60,12 +60,12 @@ type receiver struct {
 	// limit bounds the next message. laterLimit replaces it after the first one, if it is higher.
 	limit, laterLimit int
 	header            [5]byte
-	// begun is set after the first message. failed is the error that has ended the reading.
+	// The field begun is set after the first message. The field failed is the error that has ended the reading.
 	begun  bool
 	failed error
 }
 
-// newReceiver returns nil if this version of gRPC has no such transport stream. A test fails then.
+// newReceiver returns nil if this version of gRPC has no such transport stream. A test detects that case.
 func (p *Port) newReceiver(ctx context.Context, k kind) *receiver {
 	stream := grpc.ServerTransportStreamFromContext(ctx)
 	from, ok := stream.(transportStream)

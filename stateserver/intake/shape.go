@@ -27,7 +27,7 @@ type shape struct {
 }
 
 type fieldShape struct {
-	// each is what one occurrence takes beside its content.
+	// The field each is the memory that one occurrence takes in addition to its content.
 	each int64
 	// packed is set for a list of numbers, whose elements may all be in one occurrence.
 	packed bool
@@ -113,8 +113,8 @@ func (s *shape) decodedBytes(b []byte, depth int) (total int64, ok bool) {
 	return total, true
 }
 
-// varints returns an upper bound of the numbers in a packed list. It counts them only in a long list, since every batch of records
-// has such lists.
+// varints returns an upper bound on the count of numbers in a packed list. It counts them only in a long list, since every batch of
+// records has such lists.
 func varints(b []byte) (n int64) {
 	if len(b) <= 256<<10 {
 		return int64(len(b))

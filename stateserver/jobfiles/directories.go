@@ -17,7 +17,7 @@ import (
 
 // Directories keeps open the checkpoint directories that the jobs of this node use.
 type Directories struct {
-	Registry *storage.Registry // nil: this node has no directories
+	Registry *storage.Registry // nil if this node has no directories
 
 	mu     sync.Mutex
 	opened map[string]*directory

@@ -32,7 +32,7 @@ func DeleteProbes(ctx context.Context, dir storage.Storage, now time.Time) error
 		}
 	}
 	if shared {
-		return nil // an unfinished upload to S3 does not say whose it is
+		return nil // an unfinished upload to S3 does not show who started it
 	}
 	_, err := probes.DeleteUnfinished(ctx, "", before)
 	return err

@@ -72,7 +72,7 @@ func (p *Uploads) Running() (checkpoint uint64, meter *storage.Meter) {
 	}
 }
 
-// Decided cancels the upload if its checkpoint no longer waits for it. waits is the checkpoint that is waiting, or 0.
+// Decided cancels the upload if its checkpoint no longer waits for it. The parameter waits is the checkpoint that is waiting, or 0.
 func (p *Uploads) Decided(waits uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -26,9 +26,9 @@ type Flow struct {
 // Time is the event time of the slowest of some subtasks.
 type Time struct {
 	Watermark, DataTime *int64
-	// HeldBackBy names what holds the watermark back: a split as topic-partition, or a subtask as "operator (index)".
+	// HeldBackBy names the input that holds the watermark back: a split as topic-partition, or a subtask as "operator (index)".
 	HeldBackBy string
-	// WaitsFor names the same for the first subtask that has no watermark yet.
+	// WaitsFor is like HeldBackBy, for the first subtask that has no watermark yet.
 	WaitsFor string
 }
 

@@ -39,7 +39,8 @@ func Functions(subtasks []*holdfastv1.SubtaskDescription) (all []Function) {
 // slowMs is the time per second from which a function counts as slow.
 const slowMs = 500
 
-// SlowFunction returns the function that takes at least half of a subtask's time, or nil. Of several it returns the slowest.
+// SlowFunction returns the function that takes at least half of a subtask's time, or nil. If there are several, it returns the
+// slowest.
 func SlowFunction(subtasks []*holdfastv1.SubtaskDescription) *Function {
 	if all := Functions(subtasks); len(all) > 0 && all[0].MsPerSecond >= slowMs {
 		return &all[0]

@@ -56,7 +56,7 @@ func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID s
 		if slices.Equal(now, files) {
 			return err
 		}
-		files = now // a newer one has replaced it, and it may be deleted
+		files = now // a newer checkpoint has replaced this one, so it may have been deleted
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// export performs an export and records it. ctx covers this try, and lead covers the leadership.
+// export performs an export and records it. ctx covers this try, and the context lead covers the leadership.
 func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinator.Export) error {
 	began := time.Now()
 	var snap *coordinator.Snapshot

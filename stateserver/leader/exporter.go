@@ -61,7 +61,7 @@ type Exporter struct {
 	// These fields belong to the current leadership.
 	tasks map[taskKey]*exportTask
 	term  uint64
-	// underWay holds the tasks that are running. waiting holds those that wait for a free place at their server.
+	// underWay holds the tasks that are running. The field waiting holds those that wait for a free place at their server.
 	underWay map[taskKey]*exportTask
 	waiting  []waitingTask
 	// inherited are the savepoints that earlier leaders may have begun.
@@ -119,11 +119,11 @@ func newPauses() *backoff.Backoff {
 	return backoff.New(exportRetryFirst, exportRetryMax)
 }
 
-// DeleteTopicsFunc deletes those topics of a sink that are among created. stays explains why a topic will never be deleted; after err, the
-// deletion is retried.
+// DeleteTopicsFunc deletes those topics of a sink that are in the list created. The result stays explains why a topic will never be
+// deleted. If the function returns an error, the deletion is retried.
 type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
 
-// NewExporter creates the exporter of a node. source reads the state of a completed checkpoint.
+// NewExporter creates the exporter of a node. The function source reads the state of a completed checkpoint.
 func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories, source func(*coordinator.Snapshot) snapshots.Source, topics DeleteTopicsFunc, log *slog.Logger) *Exporter {
 	return &Exporter{
 		node: node, leads: leads, directories: directories, source: source, topics: topics, log: log,
@@ -257,8 +257,8 @@ func (x *Exporter) step(ctx context.Context) {
 	}
 }
 
-// writes reports whether an export that is no longer listed is still writing files of a job. Those files may be deleted only after
-// it ends.
+// The method writes reports whether an export that is no longer listed is still writing files of a job. Those files may be deleted
+// only after it ends.
 func (x *Exporter) writes(job string, exports []coordinator.Export) bool {
 	for k, t := range x.underWay {
 		if k.job != job || k.kind != exportMetadata || t.cancel == nil {

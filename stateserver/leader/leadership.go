@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// leadTick bounds how late a timer of the coordinator may fire. While all jobs have ended, only timers of seconds and hours are
-// left, and restTick bounds them.
+// leadTick bounds how late a timer of the coordinator may fire. While all jobs have ended, only timers of seconds or hours are
+// left, and restTick applies instead.
 const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
 // Under constant change, steps take 1/stepShare of the time, since each one looks at every job. stepPause limits the pause between
@@ -44,11 +44,11 @@ type Leadership struct {
 	term   uint64         // the term in which the driver leads
 	groups watermark.Groups
 	wakeup chan struct{}
-	// turned gets a value when the driver starts or stops. Only the exporter reads it.
+	// The channel turned gets a value when the driver starts or stops. Only the exporter reads it.
 	turned chan struct{}
 }
 
-// NewLeadership creates the leadership of a node. now returns the time that goes into commands.
+// NewLeadership creates the leadership of a node. The function now returns the time that goes into commands.
 func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, now func() time.Time) *Leadership {
 	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1), turned: make(chan struct{}, 1)}
 }
@@ -270,8 +270,8 @@ func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
 	return cmds, pause
 }
 
-// maxTogether bounds how many commands wait for the log at a time, so that the commands of
-// clients keep their room in the queue in front of it (raftstore.Config.MaxPending).
+// maxTogether bounds how many commands wait for the log at a time, so that the commands of clients keep their room in the queue in
+// front of the log (raftstore.Config.MaxPending).
 const maxTogether = 1024
 
 // propose proposes the commands of one step together, in order, and waits for their results. It returns how many the machine

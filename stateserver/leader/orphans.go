@@ -96,9 +96,9 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 	return jobfiles.DeleteProbes(ctx, dir, x.node.Now())
 }
 
-// unfinishedBefore returns the time before which an unfinished file of a running job counts as abandoned. before is that time by
-// this node's clock, which may be ahead and would then delete active uploads. The newest file gives a lower bound on the storage's
-// own clock.
+// unfinishedBefore returns the time before which an unfinished file of a running job counts as abandoned. The parameter before is
+// that time by this node's clock, which may be ahead and would then delete active uploads. The newest file gives a lower bound on
+// the storage's own clock.
 func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	if there := newest.Add(-age); there.Before(before) {
 		return there

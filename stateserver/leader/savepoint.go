@@ -22,8 +22,8 @@ const (
 	tidyTerms = 8
 )
 
-// exportSavepoint writes a savepoint and records it. It then deletes leftovers for as long as this node leads. lead outlasts ctx,
-// which ends when the savepoint is recorded.
+// exportSavepoint writes a savepoint and records it. It then deletes leftovers for as long as this node leads. The context lead
+// outlasts ctx, which ends when the savepoint is recorded.
 func (x *Exporter) exportSavepoint(ctx, lead context.Context, t *exportTask, e coordinator.Export, snap *coordinator.Snapshot) error {
 	defer x.tidySavepoint(lead, snap, x.inherited[exportKey(e)])
 	began := time.Now()

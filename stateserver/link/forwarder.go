@@ -32,7 +32,7 @@ type proposal struct {
 	command []byte
 	done    func(Answer)
 	stop    func() bool // ends the watch on its context
-	// sent reports whether it was sent at all.
+	// The field sent is set once the proposal has been sent at all.
 	sent bool
 	// sentOn is the link on which the proposal was last sent, or nil if it must be sent.
 	sentOn link
@@ -51,11 +51,11 @@ type link interface {
 // open ones are resent, oldest first. The log deduplicates every command by seq, token, id or content, so sending one twice does no
 // harm.
 type forwarder struct {
-	// open creates a link to the leader, or returns nil while there is none.
+	// The function open creates a link to the leader, or returns nil while there is no leader.
 	open func(settle func(id uint64, a Answer)) (leader string, l link)
 	// leader names the current leader, empty if unknown.
 	leader func() string
-	// changes wakes up at changes of the leader.
+	// The channel changes receives a value when the leader changes.
 	changes <-chan struct{}
 	// resent counts the proposals that are resent. It may be nil.
 	resent prometheus.Counter
@@ -63,7 +63,7 @@ type forwarder struct {
 	mu    sync.Mutex
 	next  uint64
 	order *list.List // of *proposal
-	// unsent is the first element of order that may need sending, or nil.
+	// The field unsent is the first element of the list order that may need sending, or nil.
 	unsent *list.Element
 	byID   map[uint64]*list.Element
 	wakeup chan struct{}
@@ -76,9 +76,8 @@ func newForwarder(leader func() string, changes <-chan struct{}, open func(settl
 	}
 }
 
-// submit queues a marshalled command. done is called once, from any goroutine:
-// with the log's answer, or, when ctx ends first, with an error of outcome
-// unknown.
+// submit queues a marshalled command. The function done is called once, from any goroutine, with the log's answer. If ctx ends
+// first, it gets an error that says that the outcome is unknown.
 func (f *forwarder) submit(ctx context.Context, command []byte, done func(Answer)) {
 	f.submitUpTo(ctx, raftstore.MaxPayload, command, done)
 }
@@ -162,7 +161,7 @@ func (f *forwarder) settle(id uint64, a Answer) {
 	p.done(a)
 }
 
-// again reports whether an answer leaves the proposal to be sent again.
+// The function again reports whether an answer means that the proposal must be sent again.
 func again(a Answer) bool {
 	if a.Err == nil {
 		return a.Result.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SEQ_GAP

@@ -19,7 +19,7 @@ import (
 
 // Config holds the settings and dependencies of a Node.
 type Config struct {
-	// Clock is read once, as the wall clock. nil: time.Now.
+	// Clock is the wall clock, which is read once. Nil means time.Now.
 	Clock func() time.Time
 	// Resent counts proposals that are sent again.
 	Resent prometheus.Counter
@@ -133,8 +133,8 @@ func (n *Node) Begin(ctx context.Context, c *internalv1.Command) (wait func() (*
 	return n.fwd.begin(ctx, c)
 }
 
-// Submit queues a marshalled command after this node's earlier proposals. done is called once, from any goroutine, with the log's answer. If
-// ctx ends first, it gets an error that says that the outcome is unknown.
+// Submit queues a marshalled command after this node's earlier proposals. The function done is called once, from any goroutine,
+// with the log's answer. If ctx ends first, it gets an error that says that the outcome is unknown.
 func (n *Node) Submit(ctx context.Context, command []byte, done func(Answer)) {
 	n.fwd.submit(ctx, command, done)
 }

@@ -27,10 +27,9 @@ func newPeers(dial func(context.Context, string) (net.Conn, error)) *peers {
 	return &peers{dial: dial, conns: map[string]*grpc.ClientConn{}}
 }
 
-// conn returns the connection to a node; it connects when it is used. The
-// backoff is short, since a node that comes back may lead at once, and
-// ClientConn.ResetConnectBackoff walks a map that other goroutines change: it
-// can end the process (grpc-go pull request 9155).
+// conn returns the connection to a node; it connects when it is used. The backoff is short, since a node that comes back may lead
+// at once. ClientConn.ResetConnectBackoff is not an option, because it walks a map that other goroutines change, which can end the
+// process (grpc-go pull request 9155).
 func (p *peers) conn(nodeID string) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

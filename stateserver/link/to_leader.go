@@ -97,8 +97,8 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	}
 }
 
-// done returns the answer to a call that has been tried attempt times before. If a member to be removed is already gone, an earlier
-// try removed it and its answer was lost.
+// done returns the answer to a call, given how many times the call was tried before. If a member to be removed is already gone, an
+// earlier try removed it and its answer was lost.
 func done(attempt int, req, out any, err error) (any, error) {
 	r, removes := req.(*holdfastv1.RemoveNodeRequest)
 	if removes && attempt > 0 && status.Code(err) == codes.NotFound {
@@ -218,8 +218,8 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-// WithReserve returns a context that ends after limit, or shortly before the call's own deadline, which leaves time to tell the caller why it
-// failed.
+// WithReserve returns a context that ends after the given limit, or shortly before the call's own deadline, which leaves time to
+// tell the caller why it failed.
 func WithReserve(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(d)-deadlineReserve)
@@ -227,7 +227,8 @@ func WithReserve(ctx context.Context, limit time.Duration) (context.Context, con
 	return context.WithTimeout(ctx, limit)
 }
 
-// AskLeader sends a request to the current leader, and retries until a leader answers. If this node leads, it calls here instead.
+// AskLeader sends a request to the current leader, and retries until a leader answers. If this node leads, it calls the function
+// here instead.
 func (n *Node) AskLeader(ctx context.Context, method string, in proto.Message, here grpc.UnaryHandler) (any, error) {
 	return n.ToLeader(true)(ctx, in, &grpc.UnaryServerInfo{FullMethod: method}, here)
 }

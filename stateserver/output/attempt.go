@@ -42,8 +42,8 @@ type Attempt struct {
 	spool *spool.Spool
 	ctx   context.Context // ends when the stream no longer has the attempt
 	ended chan struct{}   // the goroutine is done
-	// These fields belong to the goroutine. written is the newest output_seq in the spool, and told is that of the newest SinkAck.
-	// broken is set once the attempt has failed.
+	// These fields belong to the goroutine. The field written is the newest output_seq in the spool, and the field told is the
+	// output_seq of the newest SinkAck. The field broken is set once the attempt has failed.
 	written, told uint64
 	broken        bool
 	// cut is the newest checkpoint that was cut, and cutTime is the data time at that cut.
@@ -59,7 +59,7 @@ type Attempt struct {
 	tasks   []func()
 	waiting int // bytes of the batches in tasks
 	wake    chan struct{}
-	room    chan struct{} // signalled when waiting decreases
+	room    chan struct{} // signalled when the field waiting decreases
 }
 
 // Begin starts the output of an attempt with an empty spool, and runs it until ctx ends. The caller sets the exported fields of o.
@@ -115,7 +115,7 @@ func (o *Attempt) take() []func() {
 	return tasks
 }
 
-// submit queues a task. bytes is the size of the output that the task holds until it has run.
+// submit queues a task. The parameter bytes is the size of the output that the task holds until it has run.
 func (o *Attempt) submit(bytes int, do func()) {
 	o.mu.Lock()
 	o.waiting += bytes

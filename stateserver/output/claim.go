@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 )
 
-// Claim moves the sinks of a program's function to this node, which has a stream of that program, until ctx ends (rule K17). It
-// takes a sink once while no output waits, and otherwise only from a publisher that has no stream.
+// Claim moves the sinks of a program's function to this node, which has a stream of that program, until ctx ends (rule K17). It may
+// take a sink once while no output waits. Otherwise it takes a sink only from a publisher that has no stream.
 func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
 	changes, stop := p.node.Watch("")
 	defer stop()

@@ -65,8 +65,8 @@ func choosePack(entries []*holdfastv1.OutputUnit) []*holdfastv1.OutputUnit {
 	return nil
 }
 
-// joinsPack reports whether an entry goes into a pack with the size bytes that follow it. A pack is copied again only into one that is at
-// least half as large again, so each byte is copied a logarithmic number of times.
+// joinsPack reports whether an entry goes into one pack with the entries that follow it, given their total size. A pack is copied
+// again only into a pack that is at least half as large again, so each byte is copied a logarithmic number of times.
 func joinsPack(u *holdfastv1.OutputUnit, size uint64) bool {
 	return u.Size <= packBytes/2 && size+u.Size <= packBytes && (u.Pack == nil || u.Size <= 2*size)
 }

@@ -29,9 +29,9 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 	}
 }
 
-// SettlePartitioners writes a partitioner into each sink of a specification whose program sets none. A sink keeps the partitioner that it has
-// in the first of before, and a new sink gets Kafka's default. takes is set if the client follows this setting. The warnings name the sinks
-// that keep a partitioner other than the default.
+// SettlePartitioners writes a partitioner into each sink of a specification whose program sets none. A sink keeps the partitioner
+// that it has in the first earlier specification that has the sink, and a new sink gets Kafka's default. The flag takes is set if
+// the client follows this setting. The warnings name the sinks that keep a partitioner other than the default.
 //
 // Jobs of earlier releases lack this property: their clients used librdkafka's default, and their hosts used Kafka's default for
 // EXACTLY_ONCE. The property stays absent where that gives the same partitioner, so that the processes of such a job can still join

@@ -70,7 +70,7 @@ type publicationKey struct {
 	token     uint64
 }
 
-// NewPublishers creates the publishers of a process. do is nil outside of tests.
+// NewPublishers creates the publishers of a process. The function do is nil outside of tests.
 func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, connectors *connector.Table, committed CommittedFunc,
 	memory *budget.Budget,
 ) *Publishers {
@@ -197,7 +197,8 @@ func (p *Publishers) storage(ctx context.Context, url string) (_ storage.Storage
 	return p.storages.Get(url, func() (storage.Storage, error) { return p.directories.Open(context.WithoutCancel(ctx), url) })
 }
 
-// DeleteTopics deletes those topics of a sink that are among created. stays explains why a topic will never be deleted; after err, try again.
+// DeleteTopics deletes those topics of a sink that are in the list created. The result stays explains why a topic will never be
+// deleted. After an error, try again.
 func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
 	properties, err := p.connectors.Env.Secrets.Resolve(spec.GetProperties())
 	if err != nil {
@@ -224,7 +225,7 @@ func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec
 	return stays, nil
 }
 
-// once publishes with the secrets as they are now.
+// The method once runs one publisher, with the current values of the secrets.
 func (w *publication) once(ctx context.Context, d coordinator.Publication) error {
 	resolved, err := w.p.connectors.Env.Secrets.Resolve(w.spec.GetProperties())
 	if err != nil {

@@ -204,7 +204,7 @@ func (s *unitStore) open(ctx context.Context, base string, c *holdfastv1.Content
 	return releasingReader{r, release}, nil
 }
 
-// releasingReader calls release when it is closed.
+// releasingReader calls its function release when it is closed.
 type releasingReader struct {
 	io.ReadCloser
 	release func()

@@ -37,7 +37,7 @@ func Copy(ctx context.Context, w io.Writer, from Opener, u Unit) error {
 	})
 }
 
-// readChecked lets read consume the contents of a unit, and then compares their size and hash.
+// readChecked lets the function read consume the contents of a unit, and then compares their size and hash.
 func readChecked(ctx context.Context, from Opener, u Unit, read func(io.Reader) error) error {
 	d := &digest{hash: sha256.New(), parts: u.Parts}
 	if u.Size > 0 {

@@ -11,7 +11,7 @@ import (
 type deed int
 
 const (
-	// rest means that all available output is published.
+	// The action rest means that all available output is published.
 	rest deed = iota
 	// confirm reads the sequence again, as the leader has applied it.
 	confirm
@@ -34,8 +34,8 @@ type decision struct {
 	problem *holdfastv1.Error
 }
 
-// decide chooses the next action from the marker and the log's sequence. confirmed is set if the leader was asked after the marker
-// was read. It never guesses (E10, E13).
+// decide chooses the next action from the marker and the log's sequence. The flag confirmed is set if the leader was asked after
+// the marker was read. It never guesses (E10, E13).
 func decide(id string, s Sequence, f Found, confirmed bool) decision {
 	d, why := judge(s, f, confirmed)
 	if d.deed == recordClosed {

@@ -43,8 +43,8 @@ func (m Marker) Text(sink string) string {
 	return string(raw)
 }
 
-// ParseMarker reads a marker's text. offset is the unit that the target stores beside that text. An error means that the marker belongs to
-// somebody else or to another version.
+// ParseMarker reads a marker's text. The parameter offset is the unit that the target stores beside that text. An error means that
+// the marker belongs to somebody else or to another version.
 func ParseMarker(sink string, offset int64, metadata string) (Marker, error) {
 	if len(metadata) > maxMetadata {
 		return Marker{}, fmt.Errorf("its metadata is too long: %d bytes", len(metadata))

@@ -73,8 +73,8 @@ func (o *Output) Records() (n uint64) {
 // leastRoom is the memory that a commit gets however full the node is.
 const leastRoom = 2 << 20
 
-// Room returns how many bytes of memory the target may use for the commit: what it wants, or less if the node's budget is short. A later call
-// replaces the earlier one.
+// Room returns how many bytes of memory the target may use for the commit: the requested amount, or less if the node's budget is
+// short. A later call replaces the earlier one.
 func (o *Output) Room(wanted int) int { return int(o.memory.Fit(leastRoom, int64(wanted))) }
 
 // Verify reads all units and checks their hashes. It is for targets that must not send any part of a damaged unit.
@@ -96,8 +96,8 @@ func (o *Output) Verify(ctx context.Context) error {
 	return nil
 }
 
-// Batches calls f with each batch in order. topics is the number of the sink's topics. The error for a damaged unit may come after the unit's
-// last batch.
+// Batches calls f with each batch in order. The parameter topics is the number of the sink's topics. The error for a damaged unit
+// may come after the unit's last batch.
 func (o *Output) Batches(ctx context.Context, topics int, f func(Batch) error) error {
 	index := uint64(0)
 	for _, u := range o.Units {
@@ -179,7 +179,7 @@ func stampOf(record *holdfastv1.OutputHeaders) []byte {
 	return nil
 }
 
-// take cuts the next value from a column. length is the value's length plus one, or 0 for null.
+// take cuts the next value from a column. The parameter length is the value's length plus one, or 0 for null.
 func take(column []byte, length uint32) (value, rest []byte) {
 	switch length {
 	case 0:

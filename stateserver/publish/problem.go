@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Problem is a failure that a target has explained for users. Its message stays the same while the cause does, and quotes no value of a row.
-// A command in it says JOB SINK, which descriptions of the job replace by the names.
+// Problem is a failure that a target has explained for users. Its message stays the same while the cause does, and quotes no value
+// of a row. A command in the message has the placeholders JOB and SINK, which descriptions of the job replace by the real names.
 type Problem struct {
 	Message  string
 	Metadata map[string]string
@@ -88,7 +88,7 @@ func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	return e
 }
 
-// closedElsewhere returns the problem of a job whose sinks another one has taken over.
+// closedElsewhere returns the problem of a job whose sinks another job has taken over.
 func closedElsewhere(id, why string) *holdfastv1.Error {
 	return &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL,

@@ -10,8 +10,8 @@ import (
 // Policy says what happens to a row that a target rejects (rule K8). The zero value stops the sink.
 type Policy struct {
 	Action holdfastv1.RecordErrorAction
-	// InARow is how many consecutive rows may be rejected; 0 means any number. Share is the share of a minute's rows that may be
-	// rejected.
+	// InARow is how many consecutive rows may be rejected; 0 means any number. Share is the fraction of each minute's rows that may
+	// be rejected.
 	InARow uint64
 	Share  float64
 }
@@ -46,8 +46,9 @@ func (o *Output) streakBefore(index uint64) (n uint64) {
 	return n + o.tolerance.streak
 }
 
-// Reject reports a row that the target does not take. The reason must not quote the row's values. If Reject returns an error, the commit must
-// fail with it. Otherwise the commit continues without the row, and includes it as a dead letter if keep is set.
+// Reject reports a row that the target does not take. The reason must not quote the row's values. If Reject returns an error, the
+// commit must fail with it. Otherwise the commit continues without the row, and includes it as a dead letter if the result keep is
+// set.
 func (o *Output) Reject(r Row, reason string) (keep bool, err error) {
 	t := o.tolerance
 	if t.Action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {

@@ -52,7 +52,8 @@ func (p *publisher) round(ctx context.Context) (next nextRound, err error) {
 	return p.act(ctx, s, f)
 }
 
-// takeAhead returns the marker that was read ahead, once, if it leads to publishing or resting. Any other decision needs a fresh marker.
+// takeAhead returns the marker that was read ahead, if it leads to publishing or resting. That marker is used only once. Any other
+// decision needs a fresh marker.
 func (p *publisher) takeAhead(s Sequence) (Found, bool) {
 	f := p.ahead
 	p.ahead = nil

@@ -55,14 +55,14 @@ type publisher struct {
 	// answered is set once this assignment has recorded a problem, or the absence of one.
 	answered bool
 	problem  *holdfastv1.Error
-	// untold is set if the log's problem may differ from this one, because recording failed or a publication may have cleared it.
+	// The field untold is set if the log's problem may differ from this one, because recording failed or a publication may have
+	// cleared it.
 	untold bool
-	// done and opened are what this assignment has recorded, which this node may not have
-	// applied yet.
+	// The fields done and opened hold the progress that this assignment has recorded, which this node may not have applied yet.
 	done   uint64
 	opened bool
-	// ahead is a marker that was read while nothing was due, so that the next commit need not wait for a read. If the marker has moved
-	// since, that commit fails and the next round reads it again.
+	// The field ahead is a marker that was read while nothing was due, so that the next commit need not wait for a read. If the
+	// marker has moved since, that commit fails and the next round reads it again.
 	ahead *Found
 	// culprit is the unit that the last commit failed on, or 0. It is committed alone, so that it holds up no earlier unit.
 	culprit uint64
@@ -144,8 +144,8 @@ func (p *publisher) failed(ctx context.Context, err error) error {
 	}
 }
 
-// rest waits until the sequence changes or, if atMost is not 0, until that much time has passed. If since is set, it ignores
-// notifications that leave the sequence equal to since.
+// rest waits until the sequence changes or, if atMost is not 0, until that much time has passed. If the parameter since holds a
+// sequence, it ignores notifications that leave that sequence unchanged.
 func (p *publisher) rest(ctx context.Context, changed <-chan struct{}, atMost time.Duration, since *Sequence) error {
 	var over <-chan time.Time
 	if atMost > 0 {

@@ -47,8 +47,7 @@ type Sequence struct {
 	Units []Unit
 	// Discarded lists, by unit, the records that the user has discarded. They are counted from 1, and are not published.
 	Discarded map[uint64][]uint64
-	// MarkerTopics are topics that were the first of the sink before: its marker may be on partition 0 of
-	// one of them.
+	// MarkerTopics lists the topics that were once the sink's first topic. The marker may be on partition 0 of one of them.
 	MarkerTopics []string
 	// Border is the checkpoint at which a taken-over sink ends. It is 0 for other sinks.
 	Border uint64

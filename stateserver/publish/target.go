@@ -10,7 +10,8 @@ import (
 type Target interface {
 	// Marker completes whatever an earlier commit has decided, and then reads the marker.
 	Marker(ctx context.Context, s Sequence) (Found, error)
-	// Due returns how many of the waiting units to commit now, or 0 and when to ask again. If urgent is set, it returns at least 1.
+	// Due returns how many of the waiting units to commit now, or 0 and when to ask again. If the flag urgent is set, it returns at
+	// least 1.
 	Due(waiting []Unit, urgent bool) (units int, wait time.Duration)
 	// Commit writes the output, which may have no units, and the next marker: both or neither, and only if the marker is still the expected
 	// one (rule K2). Otherwise it returns [ErrRetry]. After any other error the outcome is unknown. Each call follows a call of Marker.

@@ -56,8 +56,8 @@ func (p *page) fill(ctx context.Context, token string) error {
 	return nil
 }
 
-// add takes a stored row. The rows of a divided list or map are joined as far as the page goes. A divided value is read whole at its head,
-// because a part of it cannot be decoded.
+// add takes a stored row. The rows of a divided list or map are joined as far as the page goes. A divided value is read whole when
+// its head row is reached, because a part of it cannot be decoded.
 func (p *page) add(ctx context.Context, row *internalv1.StateRow) error {
 	p.rowsLeft--
 	p.bytesLeft -= len(row.Key) + len(row.Value) + rowOverheadBytes

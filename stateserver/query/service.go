@@ -47,7 +47,7 @@ type request interface {
 	GetPageToken() string
 }
 
-// serve finds the state of a request and calls answer, possibly several times.
+// serve finds the state of a request and calls the function answer, possibly several times.
 func (s *Service) serve(ctx context.Context, r request, name string, answer func(context.Context, *state) error) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()

@@ -29,8 +29,8 @@ type state struct {
 	reader   Reader
 }
 
-// read returns the values of the given keys, or a page if there are no keys. The values are converted to the descriptor as, which
-// has no TTL.
+// read returns the values of the given keys, or a page if there are no keys. The values are converted to the given descriptor,
+// which has no TTL.
 func (s *state) read(ctx context.Context, as *holdfastv1.StateDescriptor, keys [][]byte, mapKey []byte) (*simplev1.QueryResponse, error) {
 	if err := s.check(as, len(keys), mapKey != nil); err != nil {
 		return nil, err
@@ -85,7 +85,8 @@ func describe(d *holdfastv1.StateDescriptor) string {
 
 // converter turns stored values into those of an answer.
 type converter struct {
-	// restore converts values to the job's form, and present converts that to the caller's. Each is nil if no conversion is needed.
+	// The converter restore turns values into the job's form, and the converter present turns that into the caller's form. Each is
+	// nil if no conversion is needed.
 	restore, present *snapshots.Evolution
 	config           keyedstate.StateConfig
 	nowMs            int64

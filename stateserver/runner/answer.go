@@ -188,7 +188,8 @@ func (a *answerReader) checkKeys(keys cells, u *use) {
 	}
 }
 
-// more returns a function that reads the rarely used columns, one record per call. It returns nil if the output has none of them.
+// The method more returns a function that reads the rarely used columns, one record per call. It returns nil if the output has none
+// of them.
 func (a *answerReader) more(records *simplev1.Records, u *use) func(i int) *rounds.More {
 	n, partitions, times := int(records.GetCount()), records.GetPartitions(), records.GetTimestamps()
 	headers, topics := a.column("headers", records.GetHeaders(), n), a.column("topics", records.GetTopics(), n)

@@ -9,7 +9,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// given is a source whose records are part of the plan. It has one split, whose offsets are the indexes of the records.
+// The type given is a source whose records are part of the plan. It has one split, whose offsets are the indexes of the records.
 type given []source.Entry
 
 const givenTopic = "given"

@@ -31,7 +31,7 @@ type instance struct {
 	jobID  string
 	// samples is nil unless the program reports.
 	samples *probe.Samples
-	// leftOut are the lists and maps that the current call does not have, and reader reads them.
+	// leftOut lists the lists and maps that were left out of the current call. The field reader reads them on demand.
 	leftOut []rounds.StateOfKey
 	reader  rounds.Effects
 	// The columns are reused from call to call.
@@ -74,7 +74,7 @@ func (in *instance) Close() error {
 	return nil // instances end with their stream
 }
 
-// call calls the program, and passes each message of the answer to take, unless the answer is a failure.
+// call calls the program, and passes each message of the answer to the function take, unless the answer is a failure.
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
 	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
@@ -112,7 +112,7 @@ func (in *instance) read(r *simplev1.Read) {
 	in.session.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Found{Found: found}})
 }
 
-// breaks ends the session for an answer that breaks a rule.
+// The method breaks ends the session because an answer has broken a rule.
 func (in *instance) breaks(rule string, err error) error {
 	in.session.end(violation(rule, "an answer of step %d: %v", in.step, err))
 	return errGone
@@ -186,7 +186,7 @@ func (in *instance) dropLarge() {
 // emitsOneEach reports whether the answer to a batch must have exactly one record for each of its records, in their order.
 func (in *instance) emitsOneEach(b *rounds.Batch) bool { return in.folds || in.accumulates && !b.Keyed }
 
-// notOneEach ends the session for an answer that should have had one record for each of the call's.
+// notOneEach ends the session for an answer that should have had one record for each record of the call.
 func (in *instance) notOneEach() error {
 	if in.folds {
 		return in.breaks("S15", errors.New("a fold must emit one non-null accumulator for each record, in the order of the records"))

@@ -16,8 +16,8 @@ import (
 // same checkpoint.
 const leaveAfter = 500 * time.Millisecond
 
-// link connects the engine to the node for one session. It implements job.Embedder. When a Go program would switch to another
-// node, link ends the session, so that the program in the simple mode does the same.
+// link connects the engine to the node for one session. It implements job.Embedder. When a Go program would switch to another node,
+// the link ends the session, so that the program in the simple mode switches too.
 type link struct{ *session }
 
 // Dial implements job.Embedder. The node checks each call against the permissions of the program.

@@ -13,8 +13,8 @@ import (
 // The numbers of the fields in simple.proto.
 const lengthsField, keyIndexesField protowire.Number = 2, 9
 
-// packer encodes the lengths and key indexes of a call, which the library would measure twice before it writes them. They become unknown
-// fields of their messages: the bytes on the wire are the same.
+// packer encodes the lengths and key indexes of a call, because the library would measure them twice before it writes them. They
+// become unknown fields of their messages, which gives the same bytes on the wire.
 type packer struct{ fields, numbers []byte }
 
 // reset begins another call.

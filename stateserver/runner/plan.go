@@ -46,19 +46,20 @@ type planner struct {
 	job string
 	// submitted is the specification of the job if the program has submitted it itself.
 	submitted *holdfastv1.JobSpec
-	// outputs and uses are by step, and then by the number of the output.
+	// The fields outputs and uses are indexed by step, and then by the number of the output.
 	outputs [][]*stream
 	uses    []map[uint32]*use
 	// folds lists the steps that windows name as their fold.
 	folds []int
 }
 
-// use describes what the steps that read an output need from its records.
+// The type use describes what the steps that read an output need from its records.
 type use struct {
 	// keyTypes lists the key types of the keyed inputs that read the output.
 	keyTypes      []string
 	kafka, custom bool
-	// takers are the uids of the steps that its values reach. kept is set if the node may look at the values, or keep them beyond a round.
+	// takers are the uids of the steps that the output's values reach. The flag kept is set if the node may look at the values, or
+	// keep them beyond a round.
 	takers []string
 	kept   bool
 }
@@ -165,7 +166,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	}
 }
 
-// eachStep calls add for each step, and names the step in any error.
+// eachStep calls the function add for each step, and names the step in any error.
 func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Step) error) error {
 	for i, s := range b.plan.GetSteps() {
 		step := rounds.Step{

@@ -11,9 +11,9 @@ import (
 // reportEvery is how often a program is asked for a report.
 const reportEvery = time.Second
 
-// reports says where the reports of a program go. The session's mu guards it.
+// The type reports says where the reports of a program go. The session's mu guards it.
 type reports struct {
-	// wanted is set if the program sends reports, and asked while one is awaited.
+	// The flag wanted is set if the program sends reports. The flag asked is set while a report is awaited.
 	wanted, asked bool
 	// instances holds the instances by number.
 	instances map[uint32]*probe.Remote
@@ -39,7 +39,7 @@ func (x *session) reported(r *simplev1.Report) {
 	defer x.mu.Unlock()
 	x.reports.asked = false
 	for number, functions := range byInstance {
-		if remote := x.reports.instances[number]; remote != nil { // else it was closed meanwhile
+		if remote := x.reports.instances[number]; remote != nil { // otherwise the instance was closed meanwhile
 			remote.Update(functions)
 		}
 	}
@@ -61,7 +61,8 @@ func (in *instance) stopReports() {
 	in.session.change(func() { delete(in.session.reports.instances, in.number) })
 }
 
-// sampling asks for samples in a call while somebody peeks, and returns a take that also keeps them. take may be nil.
+// sampling asks for samples in a call while somebody peeks. It returns a function that wraps the function take and also keeps the
+// samples. The function take may be nil.
 func (in *instance) sampling(c *simplev1.Call, b *rounds.Batch, take func(*simplev1.Answer) error) func(*simplev1.Answer) error {
 	if in.samples != nil {
 		c.Peeks = in.samples.Wanted()

@@ -36,7 +36,7 @@ const (
 type session struct {
 	cfg    Config
 	stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]
-	// ctx ends with the session, and working also when the program asks to stop.
+	// ctx ends with the session. The context working ends then too, and also when the program asks to stop.
 	ctx, working context.Context
 	end          context.CancelCauseFunc
 	stop         context.CancelFunc
@@ -50,7 +50,7 @@ type session struct {
 	sendMu sync.Mutex
 	told   *simplev1.Heartbeat
 
-	// mu guards what follows.
+	// mu guards the fields that follow.
 	mu        sync.Mutex
 	calls     map[uint64]*openCall
 	lastCall  uint64
@@ -64,14 +64,15 @@ type session struct {
 	reports  reports
 }
 
-// openCall waits for its answer.
+// openCall is a call of the program that waits for its answer.
 type openCall struct {
 	parts []*simplev1.Answer
 	bytes int
 	done  chan struct{}
 	// reads holds the read request whose answer the program is waiting for.
 	reads chan *simplev1.Read
-	// job is charged with a large answer. The session's mu guards memory. If the node has no room, parts are dropped and err says so.
+	// The field job names the job that is charged for a large answer. The session's mu guards the field memory. If the node has no
+	// room, parts of the answer are dropped and err says so.
 	job    string
 	memory *budget.Account
 	err    error
@@ -172,8 +173,8 @@ func sizeOf(a *simplev1.Answer) int {
 	return proto.Size(a) + partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
 }
 
-// call calls the program for a job, and passes the messages of the answer to take. Until the answer is complete, read serves the
-// program's reads.
+// call calls the program for a job, and passes the messages of the answer to the function take. Until the answer is complete, the
+// function read serves the program's read requests.
 func (x *session) call(job string, call *simplev1.Call, read func(*simplev1.Read), take func([]*simplev1.Answer) error) error {
 	c := &openCall{done: make(chan struct{}), reads: make(chan *simplev1.Read, 1), job: job}
 	x.mu.Lock()
@@ -223,7 +224,7 @@ func (x *session) sendLocked(m *simplev1.RunResponse) {
 	}
 }
 
-// beat sends a heartbeat if its content has changed, or if always is set.
+// beat sends a heartbeat if its content has changed, or if the flag always is set.
 func (x *session) beat(always bool) {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -288,7 +289,7 @@ func (x *session) sendLog(line *simplev1.Log) bool {
 	return true
 }
 
-// sendLast sends the line that speak has returned, the lines after it, and the end.
+// sendLast sends the line that the method speak has returned, the lines after it, and the end.
 func (x *session) sendLast(unsent *simplev1.Log, end *simplev1.End) error {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()

@@ -62,7 +62,7 @@ func sourceSpec(c *simplev1.ConnectorSource) connector.Spec {
 	return connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties(), RowType: c.GetRowType()}
 }
 
-// ordered is a source for which the program has set watermarks, and so has promised an order.
+// The type ordered is a source for which the program has set watermarks, and so has promised an order.
 type ordered struct{ source.Stateful }
 
 // HoldsTime implements source.Stateful.

@@ -76,7 +76,7 @@ func (b *planner) attach(i int, s *simplev1.Step, step rounds.Step) error {
 	return err
 }
 
-// declare describes the function of step i, whose outputs have some uses.
+// declare describes the function of step i, given how its outputs are used.
 func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, timestamps bool) (fn *rounds.Function, err error) {
 	if f.GetSink() && (len(f.GetStates()) > 0 || f.GetTimers() || f.GetAssignsTimestamps()) {
 		return nil, errors.New("a sink cannot have keyed state or timers, or assign timestamps")

@@ -88,7 +88,7 @@ func edgeRowsOf(s *simplev1.Step) rounds.Reader {
 // maxEdgeRow is the largest row that is sent to a program of the full protocol. It leaves room in a message for a key and headers.
 const maxEdgeRow = 3 << 20
 
-// markUnreadable returns the value that stands for unreadable input or, if why is nil, for a row that is too large.
+// markUnreadable returns the value that stands for unreadable input or, if the given reason is nil, for a row that is too large.
 func markUnreadable(input []byte, why error) []byte {
 	if why == nil {
 		why = fmt.Errorf("the row has %d bytes, but at most %d can be sent to this program", len(input), maxEdgeRow)

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// CheckFits returns an error if a job cannot start from the snapshot. With allow set, the snapshot may have state that the job lacks. The
-// specification must be normalized for the cluster version.
+// CheckFits returns an error if a job cannot start from the snapshot. If the flag allow is set, the snapshot may have state that
+// the job lacks. The specification must be normalized for the cluster version.
 func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if e := r.CheckDefinition(o); e != nil && !allow {
@@ -160,7 +160,8 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("operator %q %s", now.Uid, what), "operator_uid", now.Uid)
 }
 
-// HashedOperators returns the operators of the snapshot, except those whose max parallelism there is the number of a source's partitions.
+// HashedOperators returns the operators of the snapshot, except those whose max parallelism in the snapshot is the number of a
+// source's partitions.
 func (r *Reader) HashedOperators() (operators []*holdfastv1.Operator) {
 	for _, o := range r.snap.Metadata.Operators {
 		if len(o.Operator.GetStates()) == 0 || !r.ByPartition(o.Operator.GetUid()) {
@@ -211,7 +212,7 @@ func checkFiles(ctx context.Context, s storage.Storage, m *holdfastv1.Checkpoint
 	return g.Wait()
 }
 
-// CheckFormats refuses a snapshot that is in the format of a state backend that is not in known.
+// CheckFormats refuses a snapshot that is in the format of a state backend that is not among the known ones.
 func (r *Reader) CheckFormats(known []string) error {
 	for _, o := range r.snap.Metadata.Operators {
 		for _, s := range o.Subtasks {

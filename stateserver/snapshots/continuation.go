@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// CheckContinues returns an error if a new version of a program cannot take over the state of the running one. Every declared state counts,
-// even if it is empty. dropped lists the states that may be left behind: UID/NAME, or UID/* for all states of an operator.
+// CheckContinues returns an error if a new version of a program cannot take over the state of the running one. Every declared state
+// counts, even if it is empty. The parameter dropped lists the states that may be left behind: UID/NAME, or UID/* for all states of
+// an operator.
 func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cluster uint32) *holdfastv1.Error {
 	m := &holdfastv1.CheckpointMetadata{}
 	var operators []*holdfastv1.Operator

@@ -64,8 +64,8 @@ func DeleteClaimed(ctx context.Context, registry *storage.Registry, url string, 
 	return files + 1, deleteDir(ctx, storage.Sub(snap.Files, snap.Dir), IsSnapshotFile)
 }
 
-// deleteDir deletes the files of a snapshot for which own reports true, then its manifest, and then the directory unless it has
-// other files. DeleteAll alone promises no order.
+// deleteDir deletes the files of a snapshot for which the function own reports true, then its manifest, and then the directory
+// unless it has other files. DeleteAll alone promises no order.
 func deleteDir(ctx context.Context, dir storage.Storage, own func(name string) bool) error {
 	if _, _, err := storage.DeleteOwn(ctx, dir, "", func(name string) bool { return name != storage.MetadataName && own(name) }); err != nil {
 		return err

@@ -30,7 +30,7 @@ type Draft struct {
 	cfg       DraftConfig
 	m         *holdfastv1.CheckpointMetadata
 	operators []*draftOperator
-	// sorted has the entries that were sent, ordered by operator, state, key group and key.
+	// The field sorted holds the entries that were sent, ordered by operator, state, key group and key.
 	sorted  sorter
 	arrived uint32
 	// moved is set if an operator's number of key groups changed after entries had arrived.
@@ -87,7 +87,7 @@ type draftState struct {
 // stateBits is large enough for as many states per operator as a subtask can have.
 const stateBits = 12
 
-// NewDraft begins a savepoint. The caller closes the draft, and Base after it.
+// NewDraft begins a savepoint. The caller closes the draft, and then closes Base.
 func NewDraft(cfg DraftConfig) *Draft {
 	d := &Draft{cfg: cfg, sorted: sorter{dir: cfg.Scratch, room: draftBytes, disk: cfg.Disk}}
 	d.m = &holdfastv1.CheckpointMetadata{JobId: newJobID(), JobName: cfg.JobName, ClusterId: cfg.Cluster, CheckpointId: 1, TimestampMs: cfg.NowMs}

@@ -45,8 +45,8 @@ func layoutOf(d *holdfastv1.StateDescriptor) layout {
 	return l
 }
 
-// NewEvolution returns the conversion between two descriptors, or nil if they store values alike. takenMs is when the snapshot was taken, and
-// nowMs is the timestamp for values that had none.
+// NewEvolution returns the conversion between two descriptors, or nil if they store values alike. takenMs is when the snapshot was
+// taken, and nowMs is the timestamp for values that had none.
 func NewEvolution(was, now *holdfastv1.StateDescriptor, takenMs, nowMs int64) *Evolution {
 	return newEvolution(layoutOf(was), layoutOf(now), takenMs, nowMs)
 }
@@ -72,8 +72,8 @@ func (e *Evolution) widens(version uint32) bool {
 	return jobspec.Widens(jobspec.TypeOf(e.was.types, version), to)
 }
 
-// Stored converts one stored value; the result is valid until the next call. found is false if the value had expired when the snapshot was
-// taken and the job has no TTL that would hide it. A malformed value yields backend.ErrDamaged.
+// Stored converts one stored value; the result is valid until the next call. The result found is false if the value had expired
+// when the snapshot was taken and the job has no TTL that would hide it. A malformed value yields backend.ErrDamaged.
 func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) {
 	out := e.scratch[:0]
 	for rest := stored; ; {

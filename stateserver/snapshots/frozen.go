@@ -24,7 +24,7 @@ type frozen struct {
 	f      *keyed.Frozen
 	states []uint32 // still to be read; the first is the current one
 	at     keyedstate.Cursor
-	last   bool // page is the last one of the current state
+	last   bool // the current page is the last one of the current state
 	page   keyedstate.Page
 	row    int // behind the entry in hand
 	key    int // index in page.Keys after the current entry

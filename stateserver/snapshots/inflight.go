@@ -32,7 +32,7 @@ func putInFlight(ctx context.Context, to Target, m *holdfastv1.CheckpointMetadat
 	return nil
 }
 
-// forInFlight calls do for each subtask of a checkpoint that has in-flight records.
+// forInFlight calls the function do for each subtask of a checkpoint that has in-flight records.
 func forInFlight(snap *coordinator.Snapshot, do func(st coordinator.SubtaskRange, part *holdfastv1.StateHandle) error) error {
 	for _, v := range snap.Vertices {
 		for _, st := range v.Subtasks {

@@ -110,7 +110,7 @@ func WriteNative(ctx context.Context, to Target, snap *coordinator.Snapshot, src
 	return writeManifest(ctx, to, snap, src, nativeManifest(snap, to))
 }
 
-// nativeManifest is that manifest without the output.
+// nativeManifest builds the manifest that WriteNative writes, without the output.
 func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMetadata {
 	m := manifestOf(snap, to)
 	for _, op := range m.Operators {

@@ -27,7 +27,7 @@ type native struct {
 	have  bool            // the current entry of es has not been returned yet
 	ended bool            // es has no more entries
 	past  uint32          // es has passed every state below this one
-	// meter counts every entry, because a subtask may spend minutes skipping those of others.
+	// meter counts every entry, because a subtask may spend minutes skipping the entries of other subtasks.
 	meter *storage.Meter
 }
 

@@ -55,8 +55,8 @@ func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src S
 	return g.Wait()
 }
 
-// placeOutput decides whether a content must be copied, and whether it goes into the manifest. room is the manifest's remaining
-// space in bytes.
+// placeOutput decides whether a content must be copied, and whether it goes into the manifest. The parameter room is the manifest's
+// remaining space in bytes.
 func placeOutput(to Target, c *holdfastv1.Content, room *int64) (copied, inline bool) {
 	file, size := c.GetFile(), int64(coordinator.ContentSize(c))
 	switch {

@@ -14,9 +14,9 @@ import (
 // ErrKeySpread means that a co-partitioned job had the same key in two partitions, so that its state has two values for that key.
 var ErrKeySpread = errors.New("the snapshot has two values of one key")
 
-// EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted as its job declares them. If the snapshot is
-// partitioned by source partition and the subtask by key hash, the entries are sorted again, in the directory scratch if they do not fit into
-// memory ("" means the system's default). It may also return [ErrKeySpread].
+// EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted as its job declares them. If the
+// snapshot is partitioned by source partition and the subtask by key hash, the entries are sorted again, in the given scratch
+// directory if they do not fit into memory ("" means the system's default). It may also return [ErrKeySpread].
 func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedstate.SpaceConfig, scratch string) (backend.Entries, error) {
 	moved := map[uint32]bool{}
 	for _, w := range wanted {

@@ -41,7 +41,7 @@ type sorter struct {
 	bytes  int
 	runs   runs
 	opened []*os.File
-	// disk reserves space for the files, which hold at most spilled bytes.
+	// The field disk reserves space for the files. The field spilled is an upper bound on their size in bytes.
 	disk    *diskspace.Guard
 	spilled int64
 }
@@ -126,7 +126,7 @@ func (s *sorter) head() *record {
 	return &s.runs[0].head
 }
 
-// next consumes the next record. more is false at the end.
+// next consumes the next record. The result more is false at the end.
 func (s *sorter) next() (r record, more bool, err error) {
 	if len(s.runs) == 0 {
 		return record{}, false, nil
@@ -161,7 +161,7 @@ type run struct {
 	head record
 }
 
-// advance moves to the next record. more is false at the end.
+// advance moves to the next record. The result more is false at the end.
 func (r *run) advance() (more bool, err error) {
 	if r.file != nil {
 		more, err = r.head.read(r.file)
@@ -194,7 +194,7 @@ func (r *record) write(w *bufio.Writer) error {
 	return err
 }
 
-// read reads a record into newly allocated memory. more is false at the end of the file.
+// read reads a record into newly allocated memory. The result more is false at the end of the file.
 func (r *record) read(f *bufio.Reader) (more bool, err error) {
 	var h [recordHeader]byte
 	if _, err := io.ReadFull(f, h[:]); errors.Is(err, io.EOF) {

@@ -26,7 +26,7 @@ type Distributed interface {
 	Source
 	// Writer returns the node that should write a subtask, or "" for this one.
 	Writer(subtask uint64) (node string)
-	// WriteOn is WriteKeyed on another node. It returns nil if that node has not written the files.
+	// WriteOn runs WriteKeyed on another node. It returns nil if that node has not written the files.
 	WriteOn(ctx context.Context, node string, to Target, subtask uint64) Keyed
 }
 

@@ -6,8 +6,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CheckBatch refuses a batch whose columns are inconsistent, so that the publisher can rely on them. topics is the number of the sink's
-// topics.
+// CheckBatch refuses a batch whose columns are inconsistent, so that the publisher can rely on them. The parameter topics is the
+// number of the sink's topics.
 func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 	n := len(b.GetKeyLengths())
 	if err := checkColumn("key", b.GetKeyLengths(), b.GetKeys(), n); err != nil {

@@ -28,7 +28,7 @@ type track struct {
 	end      place
 }
 
-// write appends a frame with the given number of records. A new segment starts once the last one has limit bytes.
+// write appends a frame with the given number of records. A new segment starts once the last one has reached the given size limit.
 func (t *track) write(frame []byte, records uint64, limit int64) error {
 	if t.file != nil && t.last().end-t.last().begin >= limit {
 		if err := t.seal(); err != nil {

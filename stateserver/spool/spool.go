@@ -12,8 +12,8 @@ import (
 const (
 	// segmentBytes is the size at which a file ends.
 	segmentBytes = 8 << 20
-	// cutBytes is the minimum size at which a file ends at a cut. Less than this remains of each sink's completed output, and small
-	// checkpoints do not create a file each.
+	// cutBytes is the minimum size at which a file ends at a cut. So less than this amount of each sink's completed output stays on
+	// the disk, and small checkpoints do not create a file each.
 	cutBytes = 1 << 20
 	// CutsKept is the number of checkpoints whose cuts a spool remembers. It is more than can be undecided at once.
 	CutsKept = 64

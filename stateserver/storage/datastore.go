@@ -12,8 +12,9 @@ import (
 // DataStore is a directory of users' files, which connectors read and write. Unlike those of a [Storage], its files have any names, and
 // others may change them. Names are relative, with slashes. All methods may be called concurrently, and return the same kinds of errors as a Storage.
 type DataStore interface {
-	// List yields the files below dir ("" for all), in no order, and skips hidden names. depth limits the elements of a name below
-	// dir; 0 means any number. An error that concerns one file comes with that file's name, and the listing can continue after it.
+	// List yields the files below dir ("" for all), in no order, and skips hidden names. The parameter depth limits the elements of
+	// a name below dir; 0 means any number. An error that concerns one file comes with that file's name, and the listing can
+	// continue after it.
 	List(ctx context.Context, dir string, depth int) iter.Seq2[DataFile, error]
 	// Stat describes a file, or fails with ErrNotFound, also for a directory.
 	Stat(ctx context.Context, name string) (DataFile, error)
@@ -28,7 +29,8 @@ type DataStore interface {
 	Stage(ctx context.Context, name string) (Stager, error)
 	// Reveal makes a staged file visible. It fails with ErrNotFound if the file is no longer staged.
 	Reveal(ctx context.Context, f StagedFile) error
-	// Sweep removes the staged files for whose last name element obsolete returns true.
+	// Sweep removes each staged file for which the function obsolete returns true. That function gets the last element of the
+	// file's name.
 	Sweep(ctx context.Context, obsolete func(base string) bool) error
 
 	Close() error
@@ -36,7 +38,7 @@ type DataStore interface {
 
 // DataScheme is a scheme that has data stores.
 type DataScheme interface {
-	// OpenData is like [Scheme.Open]. temp is a local directory for buffers.
+	// OpenData is like [Scheme.Open]. The parameter temp is a local directory for buffers.
 	OpenData(root, dir Location, temp string) (DataStore, error)
 }
 

@@ -30,7 +30,7 @@ func MeterOf(ctx context.Context) *Meter {
 	return m
 }
 
-// Restart resets bytes and entries to 0. total is the expected number of bytes, or 0 if it is unknown.
+// Restart resets bytes and entries to 0. The parameter total is the expected number of bytes, or 0 if it is unknown.
 func (m *Meter) Restart(total uint64) {
 	if m != nil {
 		m.others.Add(m.bytes.Swap(0) + m.entries.Swap(0))

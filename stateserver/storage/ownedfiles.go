@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// DeleteOwn deletes the files below dir for which own reports true, and returns their number. If there are no others, it also
-// removes unfinished files and the directories. Otherwise it returns the names of the others, which stay. Names are relative to s.
+// DeleteOwn deletes the files below dir for which the function own reports true, and returns their number. If there are no other
+// files, it also removes unfinished files and the directories. Otherwise it returns the names of the others, which stay. Names are
+// relative to s.
 func DeleteOwn(ctx context.Context, s Storage, dir string, own func(name string) bool) (deleted int, others []string, err error) {
 	all, err := ListAll(ctx, s, dir)
 	if err != nil {

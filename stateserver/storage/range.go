@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// CheckRange validates a read of length bytes at offset in a file of the given size, and returns the length; a negative length means up to the
-// end. A range beyond the end yields an error of kind ErrCorrupt that names the URL.
+// CheckRange validates a read of a length at an offset in a file of the given size, and returns the length; a negative length means
+// up to the end. A range beyond the end yields an error of kind ErrCorrupt that names the URL.
 func CheckRange(url string, size, offset, length int64) (int64, error) {
 	if length < 0 {
 		length = size - offset

@@ -47,7 +47,7 @@ func retry[T any](ctx context.Context, p RetryPolicy, f func() (T, error)) (T, e
 	}
 }
 
-// Put writes one file by calling write, and starts over after a transient failure.
+// Put writes one file by calling the function write, and starts over after a transient failure.
 func Put(ctx context.Context, s Storage, name string, p RetryPolicy, write func(io.Writer) error) (FileHandle, error) {
 	return retry(ctx, p, func() (FileHandle, error) {
 		w, err := Create(ctx, s, name)

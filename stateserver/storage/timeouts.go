@@ -35,9 +35,9 @@ type call[T any] struct {
 	op, url string
 	limit   time.Duration
 	do      func() (T, error)
-	// late receives the result of an abandoned call, in its goroutine. It may be nil.
+	// The function late receives the result of an abandoned call, in that call's goroutine. It may be nil.
 	late func(T, error)
-	// parting calls release something, and are made even beyond maxHanging.
+	// The flag parting marks a call that releases something. Such calls are made even beyond maxHanging.
 	parting bool
 }
 
@@ -101,7 +101,7 @@ func (b *bounded) Unwrap() Storage { return b.s }
 // URL implements [Storage].
 func (b *bounded) URL() string { return b.s.URL() }
 
-// one runs a call that leaves nothing open.
+// The function one runs a call that leaves nothing open.
 func one[T any](ctx context.Context, b *bounded, op, name string, limit time.Duration, do func(ctx context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -282,9 +282,9 @@ type boundedReader struct {
 	cancel context.CancelFunc
 	in     io.ReadCloser
 	piece  []byte
-	rest   []byte // the part of piece not yet returned
-	after  error  // error of the call that filled piece, returned after rest
-	gone   error  // set if a call was abandoned; that call closes in when it returns
+	rest   []byte // the part of the field piece that has not been returned yet
+	after  error  // the error of the call that filled the buffer, returned after the unread bytes
+	gone   error  // set if a call was abandoned; that call closes the underlying reader when it returns
 }
 
 // Read implements io.Reader.

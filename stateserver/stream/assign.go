@@ -31,8 +31,9 @@ func (x *session) loadState(f facts) {
 	})
 }
 
-// prepare sends a newly taken attempt to the client, once load has opened its keyed state and its operator state is read. Both run
-// in the background. load returns the state on this host, or nil if the state is in the log. The caller holds mu.
+// prepare sends a newly taken attempt to the client, once the function load has opened its keyed state and its operator state has
+// been read. Both steps run in the background. The function load returns the state on this host, or nil if the state is in the log.
+// The caller holds mu.
 func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.State, error)) {
 	x.hold.opening, x.hold.restore = true, storage.NewMeter()
 	token, ctx := x.hold.token, storage.WithMeter(x.hold.ctx, x.hold.restore)
@@ -91,7 +92,7 @@ func (x *session) assigned(f facts) {
 func (x *session) openFailed(ctx context.Context, token uint64, err error) {
 	e := hosting.FailureOf(err)
 	if ctx.Err() != nil || e == nil {
-		return // follow tells the client what happened to the attempt
+		return // the method follow tells the client what happened to the attempt
 	}
 	if to := (hosting.Elsewhere{}); errors.As(err, &to) {
 		x.moves.sendAway(to.Address, "this node cannot read the snapshot that the subtask begins with")

@@ -34,7 +34,8 @@ type barrier struct {
 	// alignment is nil unless a barrier of another subtask came first.
 	alignment        *uint64
 	sentAt, passedAt time.Time
-	// time is the event time at the cut, and passedOn the watermark that the client had passed on by then, if a reader needs it.
+	// The field time is the event time at the cut. passedOn is the watermark that the client had passed on by then, if a reader
+	// needs it.
 	time, passedOn *watermark.Mark
 	// end is nil unless the cut is after the end of the input.
 	end *cutAtEnd
@@ -48,12 +49,12 @@ type barriers struct {
 	aligned uint64
 	// completed and aborted are the newest outcomes that the client was sent.
 	completed, aborted uint64
-	// drains is the checkpoint before whose cut a source advances to the end of time, or 0.
+	// The field drains is the checkpoint before whose cut a source advances to the end of time, or 0.
 	drains uint64
 }
 
-// send notes that a barrier goes to the client. first is when the first barrier of another subtask came, or zero. The trigger's time
-// is on the leader's clock, so the delay is only as exact as the two clocks agree.
+// send notes that a barrier goes to the client. The parameter first is when the first barrier of another subtask came, or zero. The
+// trigger's time is on the leader's clock, so the delay is only as exact as the two clocks agree.
 func (b *barrier) send(checkpoint uint64, triggeredMs int64, first, now time.Time) {
 	*b = barrier{checkpoint: checkpoint, state: barrierSent, sentAt: now}
 	if first.IsZero() {
@@ -168,7 +169,8 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 	}
 }
 
-// restartIfDrained fails the attempt if the job continues although its time has come to the end: every record would be late.
+// restartIfDrained fails the attempt if the job continues although its event time has reached the end of time, because every record
+// would then be late.
 func (bs *barriers) restartIfDrained() {
 	if bs.drains == 0 || bs.aborted < bs.drains {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// earlyTimers notices when the clock may have fired timers of the program before records that were in order. Windows and joins revise
-// their results then, but a timer that has fired stays fired.
+// earlyTimers notices when the clock may have fired timers of the program before records that were in order had arrived. Windows
+// and joins revise their results then, but a timer that has fired stays fired.
 type earlyTimers struct {
 	source string
 	// newest has the highest timestamp of each split. It is nil if there is nothing to notice.

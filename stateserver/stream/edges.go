@@ -40,7 +40,7 @@ type edgeClient struct {
 	token uint64
 }
 
-// held calls do if the stream still holds the attempt.
+// The method held calls the given function if the stream still holds the attempt.
 func (c edgeClient) held(do func()) {
 	c.x.mu.Lock()
 	defer c.x.mu.Unlock()
@@ -79,7 +79,7 @@ func (c edgeClient) CutDue(checkpoint uint64) {
 func (c edgeClient) Failed(e *holdfastv1.Error) {
 	c.held(func() {
 		c.x.log.Error("the exchange of records between subtasks failed", "token", c.token, "err", e.Message)
-		// The entry takes the attempt from the stream, and follow tells the client.
+		// The log entry takes the attempt from the stream, and the method follow tells the client.
 		c.x.failAttempt(c.x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 	})
 }

@@ -20,16 +20,16 @@ type heldTime struct {
 	strategy *holdfastv1.WatermarkStrategy
 	// member is nil where the source is in no alignment group.
 	member *watermark.Member
-	// ordered holds the orders that were sent together with told.
+	// The field ordered holds the orders that were sent together with the newest watermark.
 	ordered sourceOrders
-	// passed is the newest watermark that the client has passed on. followed is set if acks must include it. busy is set if any
-	// watermark since the last cut was not idle.
+	// The field passed is the newest watermark that the client has passed on. The flag followed is set if acks must include that
+	// watermark. The flag busy is set if any watermark since the last cut was not idle.
 	passed         watermark.Mark
 	followed, busy bool
 	// passedBefore is what had been passed on at the restored snapshot.
 	passedBefore watermark.Mark
-	// told is the newest watermark sent to the client. underWay holds those that the client has not passed on yet; a source has at
-	// most one.
+	// The field told is the newest watermark sent to the client. underWay holds those that the client has not passed on yet; a
+	// source has at most one.
 	told     watermark.Mark
 	underWay []watermark.Mark
 	// last is set once the source has processed its last record.
@@ -42,9 +42,9 @@ type heldTime struct {
 	// BarrierPassed.
 	cutAt watermark.Mark
 	cut   timeCut
-	// look fires for changes that the clock alone causes.
+	// The timer look fires for changes that the clock alone causes.
 	look *time.Timer
-	// room keeps what windows hold for revisions within the limits of the state.
+	// The field room keeps the data that windows hold for revisions within the limits of the state.
 	room revisionRoom
 	// end holds the chain's behaviour at the end of the input, and what it knows about earlier runs that ended.
 	end inputEnd
@@ -99,7 +99,7 @@ func (t *heldTime) started(restored bool) {
 	}
 }
 
-// settleAfter is how long all splits must have been idle until time moves to the newest of them (rule T6).
+// settleAfter is how long all splits must have been idle before time moves to the newest of them (rule T6).
 const settleAfter = time.Minute
 
 func strategyOf(f facts) watermark.Strategy {
@@ -322,7 +322,8 @@ func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 			t.cut.newest[id] = newest
 		}
 	}
-	// At another parallelism, a split without a record must still hold data time, unless other subtasks of this chain have given up windows.
+	// After a restore at another parallelism, a split without a record must still hold back data time, unless other subtasks of
+	// this chain have discarded windows.
 	holds := t.hasDataTime && !t.told.Vacant && len(t.room.operators) == 0
 	if t.cutAt.Time == watermark.None && t.told.Idle && !holds {
 		return nil

@@ -78,7 +78,7 @@ func (t flowTotals) rates(to flowTotals) *holdfastv1.SubtaskFlow {
 	return f
 }
 
-// with removes the rates that do not apply to the chain, and adds how full its queue is.
+// The method with removes the rates that do not apply to the chain, and adds how full its queue is.
 func (e *heldEdges) with(f *holdfastv1.SubtaskFlow) *holdfastv1.SubtaskFlow {
 	if e == nil || !e.outputs {
 		f.RecordsOutPerSecond, f.BytesOutPerSecond = nil, nil

@@ -29,7 +29,8 @@ type facts struct {
 	watermarks *holdfastv1.WatermarkStrategy
 	// time is the event time in the attempt's restore point.
 	time coordinator.RestoredTime
-	// followed is set if any source of the job follows a sink. written is the time of the sink that this subtask's source follows.
+	// followed is set if any source of the job follows a sink. The field written is the time of the sink that this subtask's source
+	// follows.
 	followed bool
 	written  []coordinator.SinkTime
 	// inFlight holds the in-flight records of the checkpoint that an attempt starts from.
@@ -102,9 +103,9 @@ func (x *session) follow() {
 	}
 }
 
-// beatsOfSilence make up the session timeout. Beats are counted instead of reading
-// a clock, so that a host that was stopped and resumes (SIGSTOP, a suspended
-// machine) does not take its own sleep for the silence of its clients.
+// beatsOfSilence is the number of silent beats that make up the session timeout. Beats are counted instead of reading a clock, so
+// that a host that was stopped and resumes (SIGSTOP, a suspended machine) does not take its own sleep for the silence of its
+// clients.
 const beatsOfSilence = 8
 
 // checkHeard ends the stream of a silent client, and any stream of a node that cannot serve. The caller holds mu.
@@ -284,8 +285,8 @@ func (x *session) begin(f facts) {
 	}
 }
 
-// askForSplits asks this client for the splits of sources that nobody has
-// recorded, unless another stream of this host is asked already.
+// askForSplits asks this client for the splits of sources whose splits are not recorded yet, unless another stream of this host has
+// already been asked.
 func (x *session) askForSplits(f facts) {
 	for _, uid := range f.discover {
 		if slices.Contains(x.hello.OperatorUids, uid) && x.s.sessions.claim(x, uid) {

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 )
 
-// valuesBytes bounds the values of one Values message; each also takes
-// valueOverheadBytes at most.
+// valuesBytes bounds the values of one Values message. Each value also takes up to valueOverheadBytes.
 const valuesBytes, valueOverheadBytes = 1 << 20, 6
 
 // getQueue answers the Gets of a stream in their order, in a goroutine of its own.
@@ -35,7 +34,7 @@ type getCall struct {
 	// atLeast is the log index that this node must have applied first. It covers the token and everything acknowledged on the
 	// stream, so the local state then includes all that the client relies on.
 	atLeast uint64
-	// after, if set, is a frame that must be applied, too.
+	// The field after, if set, is a frame that must also be applied first.
 	after *proposedFrame
 	ctx   context.Context
 	came  time.Time
@@ -122,7 +121,7 @@ func (q *getQueue) answer(c *getCall) {
 			vals := &keyedstate.Values{MaxBytes: max(room, 1), NowMs: now}
 			err := c.read(r, vals)
 			if errors.Is(err, hosting.ErrGone) {
-				return // follow tells the client what happened to the subtask
+				return // the method follow tells the client what happened to the subtask
 			}
 			if err != nil {
 				c.failed(err)

@@ -28,7 +28,7 @@ type hostState struct {
 	state *hosting.State
 	// readied is the highest id of a CheckpointReady.
 	readied uint64
-	// waiting and waitingBytes are the Gets that wait for the state.
+	// The fields waiting and waitingBytes count the Gets that wait for the state, and their size.
 	waiting, waitingBytes atomic.Int64
 }
 
@@ -73,7 +73,7 @@ func (x *hostState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePa
 	})
 }
 
-// applied answers a frame. If the attempt has ended, follow tells the client instead.
+// applied answers a frame. If the attempt has ended, the method follow tells the client instead.
 func (x *hostState) applied(h held, seq uint64, e *holdfastv1.Error) {
 	if e != nil && (h.ctx.Err() != nil || e.Reason == holdfastv1.ErrorReason_ERROR_REASON_FENCED) {
 		return
@@ -133,7 +133,7 @@ func (x *hostState) getFailed(h held, g *holdfastv1.Get, err error) {
 		return
 	}
 	x.log.Error("a state backend failed", "token", h.token, "err", err)
-	// The entry takes the attempt from the stream, and follow tells the client.
+	// The log entry takes the attempt from the stream, and the method follow tells the client.
 	x.failAttempt(h, holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, x.state.Failed(err))
 }
 

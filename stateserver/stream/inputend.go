@@ -11,7 +11,7 @@ import (
 
 // inputEnd says what the windows and joins of a chain do at the end of the input (rule U8).
 type inputEnd struct {
-	// closes is set if they discard all their content, because a consumer could not withdraw a result.
+	// The flag closes is set if the windows and joins discard all their content, because a consumer could not withdraw a result.
 	closes bool
 	// keeps is set if the job keeps some windows or joins for a next run.
 	keeps bool
@@ -57,7 +57,7 @@ func (t *heldTime) putLastTimes(positions []*holdfastv1.Position) {
 
 // cutAtEnd holds the times of a cut after the end of the input.
 type cutAtEnd struct {
-	// through is the latest time for which windows and joins have fired.
+	// The field through is the latest time for which windows and joins have fired.
 	through int64
 	// data is the data time from which a next run continues, or watermark.End if nothing was kept.
 	data int64
@@ -71,8 +71,8 @@ func (t *heldTime) endAtCut(f *holdfastv1.BarrierPassed) *cutAtEnd {
 	return &cutAtEnd{through: min(*f.EndedThroughMs, watermark.End-1), data: t.told.DataTime()}
 }
 
-// putInto adds the end to the times of a checkpoint. Kept windows have fired and have no event timers left, so the next run must take
-// them for closed: the watermark is stored as if the clock had moved it past them.
+// putInto adds the end to the times of a checkpoint. Kept windows have fired and have no event timers left, so the next run must
+// treat them as closed. The watermark is therefore stored as if the clock had moved it past them.
 func (e *cutAtEnd) putInto(times *holdfastv1.SubtaskCheckpointTimes) {
 	if e == nil {
 		return

@@ -88,8 +88,8 @@ func (p *peek) offer(s *holdfastv1.RecordSample) {
 	}
 }
 
-// Inspect returns what the programs of a job have reported to this host. A peek that waits gets emitted records, and any other the late
-// and failed ones.
+// Inspect returns what the programs of a job have reported to this host. A peek that waits gets emitted records. Any other peek
+// gets the late and failed records.
 func (h *Sessions) Inspect(ctx context.Context, r *internalv1.InspectRequest) *internalv1.InspectResponse {
 	out := &internalv1.InspectResponse{}
 	switch wanted := r.Wanted.(type) {

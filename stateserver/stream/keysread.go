@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// keysRead is a read of some keys of one state. If parts has lengths, it reads one entry of each map or, with pages set, one page.
+// keysRead is a read of some keys of one state. If partLengths is not empty, it reads one entry of each map or, if the flag
+// pages is set, one page.
 type keysRead struct {
 	state   uint32
 	group   int64
@@ -45,8 +46,8 @@ func (r *keysRead) skip(n int) {
 // pageBytes is the approximate size of a page of a list or map. Pages are large because an unordered table is scanned for each one.
 const pageBytes = 2 << 20
 
-// from reads as many values as fit into vals. A client that does not support divided lists and maps gets them whole. get reads the
-// keys for all other clients.
+// The method from reads as many values as fit into vals. A client that does not support divided lists and maps gets them whole. For
+// all other clients, the method get reads the keys.
 func (r keysRead) from(st *byentry.State, vals *keyedstate.Values, divided bool) error {
 	if len(r.partLengths) > 0 {
 		return r.partsFrom(st, vals)

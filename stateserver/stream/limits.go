@@ -46,7 +46,7 @@ type shape struct {
 	start, end  uint32
 	// splits holds the subtask's splits. The value is true if every list of positions must include the split.
 	splits map[splitID]bool
-	// order numbers them as SourceTimes does.
+	// The field order numbers the splits as SourceTimes does.
 	order map[splitID]int
 	// inputs is set if the subtask's records come from other subtasks.
 	inputs bool
@@ -132,7 +132,7 @@ func (s shape) checkOperands(where string, sec *holdfastv1.FlushSection) *holdfa
 	return nil
 }
 
-// with adds the kinds of the states.
+// The method with adds the kinds of the states.
 func (s shape) with(cfg keyedstate.SpaceConfig) shape {
 	s.kinds = map[uint32]keyedstate.StateConfig{}
 	for _, c := range cfg.States {
@@ -162,9 +162,8 @@ func (s shape) checkKeyTypes(types []*holdfastv1.KeyType) *holdfastv1.Error {
 	return nil
 }
 
-// checkPositions refuses positions that do not name every split of the subtask
-// once: a restart would read a split that is missing from its start again, and
-// count twice what the state of the checkpoint holds already.
+// checkPositions refuses positions that do not name every split of the subtask exactly once. After a restart, a missing split would
+// be read from its start again, and records that the checkpoint's state already includes would count twice.
 func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *holdfastv1.Error {
 	if s.inputs && len(positions) > 0 {
 		return failure.Violation("14.5", fmt.Sprintf("%s: there are %d positions, but the chain has no splits: its records come from other "+

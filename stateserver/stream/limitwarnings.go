@@ -49,7 +49,7 @@ func (w *limitWarnings) check() {
 	}
 }
 
-// about returns the warnings about one state.
+// The method about returns the warnings about one state.
 func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfastv1.StateId) (notices []string) {
 	limit := uint64(0)
 	for _, d := range space.States {

@@ -74,12 +74,12 @@ func (m *metrics) lateFrame(frame string) {
 	}
 }
 
-// flushAnswered times a frame with a seq that came at start.
+// flushAnswered records the latency of a frame with a seq, given its arrival time.
 func (m *metrics) flushAnswered(start time.Time) {
 	m.flushSeconds.Observe(time.Since(start).Seconds())
 }
 
-// getAnswered times a Get that came at start.
+// getAnswered records the latency of a Get, given its arrival time.
 func (m *metrics) getAnswered(start time.Time) {
 	m.getSeconds.Observe(time.Since(start).Seconds())
 }

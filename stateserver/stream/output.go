@@ -22,8 +22,8 @@ type heldOutput struct {
 	// sinks are the index and the specification of each sink by its number.
 	sinks   map[uint32]outputSink
 	answers outputAnswers
-	// received is the newest output_seq. cuts holds its value at the cut of each undecided checkpoint, and covered its value at the
-	// cut of the newest completed one.
+	// The field received is the newest output_seq. The field cuts holds that number as it was at the cut of each undecided
+	// checkpoint, and the field covered holds it as it was at the cut of the newest completed one.
 	received, covered uint64
 	cuts              map[uint64]uint64
 	lastCut           uint64
@@ -202,7 +202,7 @@ func (x *session) outputFailed(token uint64, e *holdfastv1.Error) {
 	if !x.has(token) {
 		return
 	}
-	// The entry takes the attempt from the stream, and follow tells the client.
+	// The log entry takes the attempt from the stream, and the method follow tells the client.
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 }
 

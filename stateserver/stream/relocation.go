@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// relocation asks the client to take its stream to another node. session.mu guards all but sentAway.
+// relocation asks the client to take its stream to another node. session.mu guards all fields except sentAway.
 type relocation struct {
 	x *session
 	// sentAway is set once the client was asked, for whatever reason.
@@ -75,7 +75,8 @@ func (r *relocation) goHome(f facts) {
 // standsFor is how long a standby stays before it leaves for a region whose state is on several nodes.
 const standsFor = 200 * time.Millisecond
 
-// hasStood reports whether the stream has been a standby for long enough to leave, and looks again when it has.
+// hasStood reports whether the stream has been a standby for long enough to leave, and otherwise schedules another check for that
+// time.
 func (r *relocation) hasStood() bool {
 	if r.standsSince.IsZero() {
 		r.standsSince = time.Now()

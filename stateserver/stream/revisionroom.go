@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// While data time lags, the states of windows and joins are compared with their limit once in roomEvery. Above roomPart of the limit,
-	// data time moves up to the watermark. The rest is room for changes that the client has not flushed yet.
+	// While data time lags, the states of windows and joins are compared with their limit at the interval roomEvery. Above roomPart
+	// of the limit, data time moves up to the watermark. The rest is room for changes that the client has not flushed yet.
 	roomEvery = 100 * time.Millisecond
 	roomPart  = 0.6
 )

@@ -129,7 +129,7 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	x.mu.Unlock()
 	select {
 	case <-sent:
-	case <-time.After(lastWord): // returning ends the send to a client that does not read
+	case <-time.After(lastWord): // returning ends a send that is blocked on a client that does not read
 	}
 	o.metrics.streamEnded(context.Cause(x.ctx), o.node.Context().Err() != nil)
 	return x.cause()
@@ -184,8 +184,8 @@ func checkHello(h *holdfastv1.Hello) (*holdfastv1.Hello, error) {
 	return h, nil
 }
 
-// awaitJob waits until this node knows the job: it may lag behind the one that
-// answered Submit. Only the leader can say that there is no such job.
+// awaitJob waits until this node knows the job: this node may lag behind the node that answered Submit. Only the leader can say
+// that there is no such job.
 func (o *Service) awaitJob(x *session) error {
 	changes, stop := o.node.Watch("")
 	defer stop()

@@ -19,8 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// outgoingQueue bounds what waits for a client that reads slowly; a stream that
-// does not read ends.
+// outgoingQueue bounds the messages that wait for a slow client. If the client does not read, its stream ends.
 const outgoingQueue = 1024
 
 // tokensKept is how many old tokens of a stream are remembered, to distinguish late frames from frames with invalid tokens.
@@ -66,11 +65,11 @@ type session struct {
 	moves  relocation
 	// stopped is set if the client closed the stream without being asked to leave.
 	stopped atomic.Bool
-	// assignment describes the newest token. Only the goroutine of follow uses it.
+	// assignment describes the newest token. Only the goroutine that runs the method follow uses it.
 	assignment assignment
 
 	mu     sync.Mutex
-	silent int // beats of follow since the client last sent something
+	silent int // beats that the method follow has counted since the client last sent something
 	hold   held
 	// tokens are those that this stream was given, newest last.
 	tokens []uint64
@@ -263,8 +262,8 @@ func (x *session) unknownToken(token uint64) string {
 	return "this stream was never given its fencing token"
 }
 
-// window reserves room for a frame with a seq. size is the least that the client counts for the frame: the keys, values and
-// overhead of a flush, or the operator state of other frames. The caller holds mu.
+// window reserves room for a frame with a seq. The parameter size is a lower bound on the size that the client counts for the
+// frame: the keys, values and overhead of a flush, or the operator state of other frames. The caller holds mu.
 func (x *session) window(seq uint64, size int, frame string) bool {
 	h := &x.hold
 	switch {
@@ -281,8 +280,8 @@ func (x *session) window(seq uint64, size int, frame string) bool {
 	return true
 }
 
-// answered sends the client the result of a frame with a seq. judged is set if a refusal has already ended the attempt in the log;
-// otherwise this host fails the attempt.
+// answered sends the client the result of a frame with a seq. The flag judged is set if a refusal has already ended the attempt in
+// the log; otherwise this host fails the attempt.
 func (x *session) answered(h held, seq uint64, a link.Answer, judged bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

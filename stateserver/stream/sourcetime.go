@@ -57,7 +57,7 @@ func (t *heldTime) followSink(f facts) {
 	t.tell()
 }
 
-// cutMark returns the watermark that had been passed on at a cut whose time is at, or nil if nothing needs it. A source that
+// cutMark returns the watermark that had been passed on at a cut with the given time, or nil if nothing needs it. A source that
 // follows a sink needs it, and so does a chain that is split while timers are due. The mark is idle only if it has been idle since
 // the previous cut; otherwise a writer with occasional records would never advance time.
 func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {

@@ -100,7 +100,8 @@ func (d *discovery) hurry() {
 	}
 }
 
-// releaseTime lets event time continue after a search. If that has found splits, time first waits for their subtasks to hold it.
+// releaseTime lets event time continue after a search. If the search has found new splits, event time first waits until their
+// subtasks hold it back.
 func (d *discovery) releaseTime(found bool) {
 	if !d.holdsTime {
 		return

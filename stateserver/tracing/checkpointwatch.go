@@ -76,7 +76,7 @@ func isDecided(c *holdfastv1.Checkpoint) bool {
 	return c.GetStatus() > holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
 }
 
-// after returns the decided checkpoints of a job with a higher id, oldest first.
+// The function after returns the decided checkpoints of a job that have a higher id than the given one, oldest first.
 func after(view *coordinator.View, jobID string, id uint64) (out []interval) {
 	history, _ := view.Checkpoints(jobID)
 	job := view.Describe(jobID)

@@ -106,7 +106,8 @@ func (t *Tracer) subtask(at place, i interval, a, was *holdfastv1.SubtaskAck, be
 	snapshot.End(trace.WithTimestamp(time.UnixMilli(a.AckedMs)))
 }
 
-// offsets lists the splits that have moved, as "topic-partition from..to", where to was not read yet. from is empty if it is unknown.
+// offsets lists the splits that have moved, as "topic-partition FROM..TO". The offset TO was not read yet, and FROM is empty if it
+// is unknown.
 func offsets(before, after []*holdfastv1.Position) (moved []string) {
 	split := func(p *holdfastv1.Position) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 	from := map[string]string{}
@@ -121,8 +122,8 @@ func offsets(before, after []*holdfastv1.Position) (moved []string) {
 	return moved
 }
 
-// Committed adds a span to the trace of a checkpoint when its output for a sink has reached the topics. sinkID is job id/uid/index of the job
-// that made the output, and began is when this node first knew of that output.
+// Committed adds a span to the trace of a checkpoint when its output for a sink has reached the topics. sinkID is job id/uid/index
+// of the job that made the output, and the parameter began is when this node first knew of that output.
 func (t *Tracer) Committed(sinkID string, topics []string, u *holdfastv1.OutputUnit, began, committed time.Time) {
 	if t == nil {
 		return

@@ -3,7 +3,7 @@
 //
 // Records carry no trace context, and programs are not involved. The leader builds its spans from the subtasks' acknowledgements,
 // and the node that publishes a sink adds the commit. Both derive the ids from job and checkpoint, so they agree on the trace and
-// its sampling. In return, the time between two cuts is a single span, however many polls it has.
+// its sampling. The price is that the time between two cuts is a single span, however many polls it has.
 package tracing
 
 import (

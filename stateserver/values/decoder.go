@@ -31,7 +31,8 @@ type Decoder struct {
 	layout *window.Layout
 }
 
-// Decoders returns a decoder for each state of the operators. seen has the key types that the program did not declare.
+// Decoders returns a decoder for each state of the operators. The parameter seen has the key types that the program did not
+// declare.
 func Decoders(operators []*holdfastv1.Operator, seen []*holdfastv1.KeyType) (all []Decoder) {
 	for _, o := range operators {
 		for _, d := range o.GetStates() {

@@ -25,7 +25,7 @@ const (
 )
 
 const (
-	// named is the type of a JSON object with an accumulator for each NAME:KIND.
+	// The constant named is the type of a JSON object with an accumulator for each NAME:KIND.
 	named         = "named"
 	formerWindows = "windows"
 )
@@ -128,7 +128,8 @@ func (d *Decoder) aggregates(typ string, f form, raw []byte) (Map, error) {
 	return Map{{kind, v}}, err
 }
 
-// namedAggregates returns the aggregates in the order of the program. One that a new version has added may have no accumulator yet.
+// namedAggregates returns the aggregates in the order of the program. An aggregate that a new version has added may have no
+// accumulator yet.
 func namedAggregates(defined []*holdfastv1.AggregateDefinition, raw []byte) (all Map, _ error) {
 	var stored map[string]json.RawMessage
 	if json.Unmarshal(raw, &stored) != nil {

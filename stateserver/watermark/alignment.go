@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Alignment must never stop a job. Members therefore ignore reports older than believed. They also ignore a source whose time has
-// not advanced for the duration stalled although it was not paused: its broker may be down, or its output may be waiting for the
-// members that wait for it.
+// Alignment must never stop a job. Members therefore ignore reports that are older than the constant believed. They also ignore a
+// source that was not paused but whose time has not advanced for as long as the constant stalled says. Its broker may be down, or
+// its output may be waiting for the members that wait for it.
 const believed, stalled = 3 * time.Second, 10 * time.Second
 
 // Member is a source subtask of an alignment group.
@@ -16,7 +16,7 @@ type Member struct {
 	// slowest is the last reported time of the group's slowest member.
 	slowest int64
 	heard   time.Time
-	// mark is the member's own event time. since is when it last changed, or the member was last paused.
+	// mark is the member's own event time. The field since is when that time last changed, or the member was last paused.
 	mark  Mark
 	since time.Time
 }

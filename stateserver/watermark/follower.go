@@ -8,10 +8,10 @@ import (
 // follower is the state of a source that reads what a sink of the same job writes. The source reaches a time of the sink once it
 // has read everything that the sink had written by then.
 type follower struct {
-	// written is the minimum over the sink's subtasks; nil until they have reported.
+	// The field written is the minimum time over the sink's subtasks. It is nil until they have reported.
 	written *Least
-	// ahead lists the times of the sink that the source has yet to reach, earliest first. It never has the end of time, because the
-	// topic has its own end.
+	// The field ahead lists the times of the sink that the source has yet to reach, earliest first. It never has the end of time,
+	// because the topic has its own end.
 	ahead []Mark
 }
 

@@ -45,10 +45,11 @@ type Source struct {
 }
 
 type split struct {
-	// read is the highest timestamp that was processed, and newest the highest one that advances time. Both may be None.
+	// The field read is the highest timestamp that was processed, and the field newest is the highest one that advances time. Both
+	// may be None.
 	read, newest int64
-	// shown is the newest timestamp for data time. A timestamp ahead of the clock counts as the moment when it was read. reported
-	// is the client's last report of it.
+	// The field shown is the newest timestamp for data time. A timestamp ahead of the clock counts as the moment when it was read.
+	// The field reported is the value that the client last reported.
 	shown, reported int64
 	atEnd, vacant   bool
 	since           time.Time // when it was read to its end

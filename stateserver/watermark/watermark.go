@@ -25,7 +25,7 @@ type Mark struct {
 	Vacant bool
 	// Loading is set while a table has not been read yet. It keeps time from advancing.
 	Loading bool
-	// lags is set if data time is earlier than Time. data then holds it.
+	// The flag lags is set if data time is earlier than Time. The field data then holds the data time.
 	lags bool
 	data int64
 }
@@ -117,7 +117,8 @@ type Least struct {
 	now    Mark
 	inputs []Mark
 	kinds  []Input
-	// standing is set while all inputs are idle. stood is the time, and base each input's time, when that began.
+	// The flag standing is set while all inputs are idle. The field stood is the combined time when that began, and the field base
+	// holds each input's time at that moment.
 	standing bool
 	stood    int64
 	base     []int64
@@ -135,7 +136,7 @@ func NewLeast(from int64, inputs int) *Least {
 	return l
 }
 
-// KeepDataTime makes data time follow the records, beginning at from. A silent input holds it for maxIdleLag.
+// KeepDataTime makes data time follow the records, beginning at the given time. A silent input holds it back for maxIdleLag.
 func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
 	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
 }
@@ -284,7 +285,7 @@ func (l *Least) moveWatermark() {
 	}
 }
 
-// endedAt returns the least and the newest data time at which streams have ended. Without one, they are End and None.
+// endedAt returns the least and the newest data time at which streams have ended. If no stream has ended, they are End and None.
 func (l *Least) endedAt() (least, newest int64) {
 	least, newest = End, None
 	for i, m := range l.inputs {

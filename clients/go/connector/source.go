@@ -20,7 +20,7 @@ import (
 // Properties configure a connector. They are stored with the job, so a secret must be a reference such as ${env:HOLDFAST_SECRET_NAME}.
 type Properties = map[string]string
 
-// with returns a copy of properties with one more property.
+// The function with returns a copy of the properties that has one more property.
 func with(properties Properties, property, value string) Properties {
 	all := Properties{}
 	maps.Copy(all, properties)

@@ -8,7 +8,7 @@ import (
 )
 
 // Value returns what an operator has stored for a key in a ValueState or a ReducingState, or the accumulator in an
-// AggregatingState. found is false if the key has no value.
+// AggregatingState. The result found is false if the key has no value.
 func Value[T any, K holdfast.Key](test *Test, uid, state string, key K) (value T, found bool) {
 	test.t.Helper()
 	b, rules, found := stored(test, uid, state, key)

@@ -24,9 +24,9 @@ type node struct {
 	token       uint64
 	inputs      uint64
 	checkpoints uint64
-	// through is the highest input that has been processed, and ready is the newest checkpoint that is ready.
+	// The field through is the highest input that has been processed, and the field ready is the newest checkpoint that is ready.
 	through, ready uint64
-	// reached and data are the watermark and data time. passing is set until the program has passed them on.
+	// The fields reached and data are the watermark and data time. The flag passing is set until the program has passed them on.
 	reached, data int64
 	passing       bool
 	// loading is set while the tables of joins count as not read yet.
@@ -141,7 +141,7 @@ func (n *node) restart() {
 // answersWithin is how long a function may take for a value.
 const answersWithin = time.Minute
 
-// until answers the program's messages until done returns true.
+// The method until answers the program's messages until the function done returns true.
 func (n *node) until(done func() bool) {
 	n.test.t.Helper()
 	for deadline := time.Now().Add(answersWithin); !done(); {

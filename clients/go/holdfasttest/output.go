@@ -77,7 +77,7 @@ func (o *Output[T]) Take() []T {
 // Expect fails the test unless exactly these values were emitted, in this order, since the output was last taken or checked.
 func (o *Output[T]) Expect(values ...T) {
 	o.test.t.Helper()
-	if n := o.test.start(); len(values) > 0 { // expecting no values leaves values waiting for their table
+	if n := o.test.start(); len(values) > 0 { // a test that expects no output does not end the loading of tables
 		n.readTables()
 	}
 	var got []T

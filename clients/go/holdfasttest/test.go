@@ -49,7 +49,7 @@ type Test struct {
 	values *values
 	// probe belongs to the current attempt.
 	probe atomic.Pointer[probe.Attempt]
-	// all has the values of all inputs, in the order in which they were sent.
+	// The field all has the values of all inputs, in the order in which they were sent.
 	all    *holdfast.DataStream[any]
 	inputs int
 	taps   int
@@ -114,7 +114,7 @@ func (test *Test) start() *node {
 // startsWithin is how long the functions may take to open.
 const startsWithin = 30 * time.Second
 
-// Watermark advances the watermark to time, in milliseconds since 1970. Due timers fire and windows close.
+// Watermark advances the watermark to the given time, in milliseconds since 1970. Due timers fire and windows close.
 func (test *Test) Watermark(time int64) {
 	test.t.Helper()
 	test.start().watermark(time, time)
@@ -162,7 +162,7 @@ type Input[T any] struct {
 	index int
 }
 
-// sent is a value on the way to its input.
+// The type sent is a value on the way to its input.
 type sent struct {
 	input int
 	value any

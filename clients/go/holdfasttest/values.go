@@ -42,7 +42,7 @@ func (v *values) Deserialize(b []byte) (any, error) {
 	return value, nil
 }
 
-// nowhere is the placeholder source in the job's graph. It is never read, because the test sends the values.
+// The type nowhere is the placeholder source in the job's graph. It is never read, because the test sends the values.
 type nowhere struct{}
 
 func (nowhere) Spec() (source.Spec, error) { return source.Spec{Connector: "holdfasttest"}, nil }

@@ -47,7 +47,7 @@ func newBatchSizes(learned *learnedSizes, usual int32, compressed bool, asked *k
 	return &batchSizes{learned: learned, usual: usual, compressed: compressed, asked: asked, limits: map[string]int32{}, bounds: map[string]int32{}}
 }
 
-// of returns the batch size limit for a topic. franz-go calls it each time it has looked up the topic.
+// The method of returns the batch size limit for a topic. franz-go calls it each time it has looked up the topic.
 func (b *batchSizes) of(topic string) int32 {
 	if topic == "" { // franz-go passes no topic while it validates its options
 		return b.usual
@@ -149,7 +149,7 @@ func (b *batchSizes) refused(r *kgo.Record, err error) error {
 // leastBatch is the smallest batch size limit that franz-go accepts.
 const leastBatch = 512
 
-// most is the largest size of a record.
+// The constant most is the largest size of a record.
 const most = 1 << 30
 
 func recordBytes(r *kgo.Record) int {

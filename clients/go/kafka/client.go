@@ -38,7 +38,7 @@ type client struct {
 	// saidAt is when the current wait was last logged, or zero if the client is not waiting. failedAt is when a request last
 	// failed.
 	saidAt, failedAt time.Time
-	// limit is the timeout of the next request, and longest is the maximum timeout.
+	// The field limit is the timeout of the next request, and the field longest is the maximum timeout.
 	limit, longest   time.Duration
 	missing, refused trouble
 	// withoutGroup is source.DiscoverOptions.WithoutGroup.
@@ -191,7 +191,7 @@ func (c *client) topics(ctx context.Context, names ...string) (map[string]topic,
 	return ask(ctx, c, "read metadata", func(ctx context.Context) (map[string]topic, error) { return c.cluster.topics(ctx, names...) })
 }
 
-// offsets returns an offset for each partition. at is one of the offset constants, or a time in ms.
+// offsets returns an offset for each partition. The parameter at is one of the offset constants, or a time in ms.
 func (c *client) offsets(ctx context.Context, splits []source.Split, at int64) (map[TopicPartition]place, error) {
 	if len(splits) == 0 {
 		return nil, nil

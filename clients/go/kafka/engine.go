@@ -52,7 +52,7 @@ func engineOf(properties Properties) (Engine, error) {
 
 // choose creates an object with the engine that the properties request. If they request none, it uses the columnar engine if that
 // supports all the properties, and otherwise librdkafka. If the program does not link librdkafka, the columnar engine replaces it.
-// ignored lists the properties that only librdkafka supports. An unknown engine is a permanent error.
+// The parameter ignored lists the properties that only librdkafka supports. An unknown engine is a permanent error.
 func choose[T any](properties Properties, ignored []string, permanent error, log *slog.Logger, columnar, librdkafka func() (T, error)) (made T, err error) {
 	e, err := engineOf(properties)
 	if err != nil {
@@ -173,14 +173,14 @@ func clientOptions(properties Properties, own TokenFunc, log *slog.Logger) (engi
 	return o, nil
 }
 
-// cluster is a Kafka cluster as an engine accesses it. Each method sends its request once, and verdict classifies the errors. Only
-// one goroutine may use it, except where a method says otherwise.
+// cluster is a Kafka cluster as an engine accesses it. Each method sends its request once, and the method verdict classifies the
+// errors. Only one goroutine may use it, except where a method says otherwise.
 type cluster interface {
 	// topics returns the named topics, or all visible topics if no names are given. A topic with an error is omitted from the list
 	// of all topics, and causes a *topicError if it was named.
 	topics(ctx context.Context, names ...string) (map[string]topic, error)
-	// offsets returns an offset for each partition. at is one of the offset constants, or a time in ms, which selects the first
-	// record at or after that time. A partition without such an offset is omitted.
+	// offsets returns an offset for each partition. The parameter at is one of the offset constants, or a time in ms, which selects
+	// the first record at or after that time. A partition without such an offset is omitted.
 	offsets(ctx context.Context, splits []source.Split, at int64) (map[TopicPartition]place, error)
 	// epochEnds returns the offset at which each split's leader epoch ends, if the partition's leader knows it.
 	epochEnds(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error)
@@ -200,7 +200,7 @@ type cluster interface {
 	close() error
 }
 
-// The special values that offsets accepts instead of a time.
+// The special values that the method offsets accepts instead of a time.
 const (
 	stableOffset   = -100 // the end of the readable records
 	latestOffset   = -1   // the high watermark
@@ -226,7 +226,8 @@ func (e *topicError) Unwrap() error { return e.err }
 type input interface {
 	// assign starts reading more splits at their start offsets. They are appended to the existing splits.
 	assign(splits []source.Split) error
-	// poll is like source.Reader.Poll, except that its errors must be classified with verdict, and that done replaces io.EOF.
+	// poll is like source.Reader.Poll, except that its errors must be classified with the method verdict, and that the method done
+	// replaces io.EOF.
 	poll(ctx context.Context, b *source.Batch, max int) error
 	// done reports whether every split has reached its stop offset.
 	done() bool

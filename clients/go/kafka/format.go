@@ -22,7 +22,7 @@ func (s *Sink) WithFormat(f format.Format) *Sink {
 	return c
 }
 
-// with returns a copy that also has the properties of a format.
+// The method with returns a copy that also has the properties of a format.
 func (p Properties) with(f map[string]string) Properties {
 	all := Properties{}
 	maps.Copy(all, p)

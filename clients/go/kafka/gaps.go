@@ -10,7 +10,7 @@ import (
 // partitionLog describes the current state of a partition.
 type partitionLog struct {
 	origin source.Origin
-	// there is set if the topic has the partition. Otherwise, origin is the only valid field.
+	// The flag there is set if the topic has the partition. Otherwise, origin is the only valid field.
 	there bool
 	first place
 	// end is the high watermark, because a position after an open transaction is valid.
@@ -64,7 +64,7 @@ func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	return noGap, 0
 }
 
-// known returns the origin of the log's offsets. Fields that are currently unknown keep their values from was.
+// known returns the origin of the log's offsets. Fields that are currently unknown keep their earlier values.
 func (l *partitionLog) known(was source.Origin) source.Origin {
 	now := l.origin
 	if now.TopicID == (source.Origin{}).TopicID {

@@ -55,8 +55,8 @@ func Earliest() OffsetsInitializer { return OffsetsInitializer{mode: modeEarlies
 // last readable record.
 func Latest() OffsetsInitializer { return OffsetsInitializer{mode: modeLatest} }
 
-// CommittedOffsets selects the offsets that the consumer group (group.id) has committed. reset applies to partitions without a
-// committed offset; with [ResetNone], such a partition ends the job.
+// CommittedOffsets selects the offsets that the consumer group (group.id) has committed. The strategy reset applies to partitions
+// without a committed offset; with [ResetNone], such a partition ends the job.
 func CommittedOffsets(reset OffsetResetStrategy) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeCommitted, reset: reset}
 }
@@ -73,7 +73,7 @@ func Offsets(offsets map[TopicPartition]int64) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeSpecific, offsets: maps.Clone(offsets)}
 }
 
-// check returns an error if the initializer can never work. as names the purpose of the offsets in the message.
+// check returns an error if the initializer can never work. The parameter `as` names the purpose of the offsets in the message.
 func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	switch {
 	case o.mode == modeCommitted && !hasGroup:

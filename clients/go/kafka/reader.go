@@ -170,7 +170,7 @@ func (r *reader) failed(ctx context.Context, err error) error {
 const compareEvery = 5 * time.Second
 
 // compare checks whether the partitions are still the ones that the reader started with, and returns an error if they are not. If
-// they are, it returns cause.
+// they are, it returns the given cause.
 func (r *reader) compare(ctx context.Context, cause error) error {
 	now := slices.Clone(r.splits)
 	for i, p := range r.Positions(nil) {

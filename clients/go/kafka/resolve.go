@@ -40,7 +40,7 @@ func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap b
 	return nil
 }
 
-// where returns the splits for which holds returns true.
+// The function where returns the splits for which the given condition is true.
 func where(splits []source.Split, holds func(source.Split) bool) []source.Split {
 	return slices.DeleteFunc(slices.Clone(splits), func(sp source.Split) bool { return !holds(sp) })
 }
@@ -95,8 +95,8 @@ func (c *client) startAt(ctx context.Context, o OffsetsInitializer, splits []sou
 	return c.startAtEnd(ctx, atEnd, logs, o.mode == modeCommitted)
 }
 
-// startAtEnd starts splits after their last readable record. If report is set, it logs the skipped records, because the user may
-// not expect that.
+// startAtEnd starts splits after their last readable record. If the flag report is set, it logs the skipped records, because the
+// user may not expect that.
 func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs map[TopicPartition]*partitionLog, report bool) error {
 	var there []source.Split
 	for _, sp := range splits {
@@ -139,8 +139,8 @@ func (c *client) reportSkipped(records map[string]int64) {
 	}
 }
 
-// startNew starts the splits that are not in known at their first available offset, so that records written before their discovery
-// are read too.
+// startNew starts the splits that are not among the known ones at their first available offset, so that records written before
+// their discovery are read too.
 func (c *client) startNew(ctx context.Context, splits, known []source.Split) error {
 	have := map[TopicPartition]bool{}
 	for _, sp := range known {

@@ -30,13 +30,15 @@ type Source struct {
 	pattern    *regexp.Regexp
 	wrong      error // of the pattern
 	properties Properties
-	// starting is nil if the group's offsets and auto.offset.reset determine the start. stopping is nil if the source is unbounded.
+	// The field starting is nil if the group's offsets and auto.offset.reset determine the start. The field stopping is nil if the
+	// source is unbounded.
 	starting, stopping *OffsetsInitializer
 	token              TokenFunc // nil if the properties say where tokens come from
 	onNodes            bool
 	// format has the properties with which the nodes decode records.
 	format map[string]string
-	// resets is set if the program has given auto.offset.reset, and table if a join takes the source as its table.
+	// The flag resets is set if the program has given auto.offset.reset. The flag table is set if a join takes the source as its
+	// table.
 	resets, table bool
 }
 
@@ -242,7 +244,7 @@ func (s *Source) spec() source.Spec {
 	return source.Spec{Connector: "kafka", Topics: s.topics, TopicPattern: s.patternText(), Properties: p}
 }
 
-// only returns the properties with the given names.
+// The method only returns a copy of the properties that is limited to the given names.
 func (p Properties) only(names []string) map[string]string {
 	out := map[string]string{}
 	for _, name := range names {

@@ -67,8 +67,8 @@ const compression = "compression.type"
 // Name returns the name of the topic.
 func (t *Topic) Name() string { return t.name }
 
-// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once ended returns true,
-// the source stops at the end of the topic.
+// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once the function ended
+// returns true, the source stops at the end of the topic.
 func (t *Topic) Source(parallelism func() int, ended func() bool) source.Source {
 	p := maps.Clone(t.properties)
 	delete(p, compression)
@@ -145,7 +145,7 @@ type topicReader struct {
 	ends   map[TopicPartition]int64
 	// read is nil if the job does not manage the topic.
 	read *readRecords
-	// created holds the ids of the topics that the job created. It is valid once told is set.
+	// created holds the ids of the topics that the job created. It is valid once the flag told is set.
 	created [][]byte
 	told    bool
 }

@@ -39,7 +39,7 @@ type writer struct {
 
 	waiting sync.Mutex
 	waits   kafkaconf.Queue
-	// oldest and newest are the ends of the list of unconfirmed batches, in the order in which they were written.
+	// The fields oldest and newest are the ends of the list of unconfirmed batches, in the order in which they were written.
 	oldest, newest *pending
 }
 
@@ -191,7 +191,8 @@ func (w *writer) wait(p *pending) {
 	w.newest = p
 }
 
-// settle removes a batch from the list of unconfirmed batches. room is true if that has made a full writer accept records again.
+// settle removes a batch from the list of unconfirmed batches. The result room is true if that has made a full writer accept
+// records again.
 func (w *writer) settle(p *pending) (room bool) {
 	w.waiting.Lock()
 	defer w.waiting.Unlock()
@@ -254,7 +255,7 @@ func (w *writer) Close() error {
 	return nil
 }
 
-// connects logs brokers that cannot be reached, at most every 10 s.
+// The hook connects logs brokers that cannot be reached, at most every 10 s.
 type connects struct {
 	sink *Sink
 	log  *slog.Logger

@@ -236,7 +236,8 @@ func (s *Savepoint) modeOf(operator, name string) holdfastv1.OperatorStateMode {
 	return holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE
 }
 
-// each reads the entries of a keyed state until take returns false or an error. It passes any error to failed.
+// The function each reads the entries of a keyed state until the function take returns false or an error. It passes any error to
+// the function failed.
 func each(ctx context.Context, s *Savepoint, operator string, d *holdfastv1.StateDescriptor, take func(*holdfastv1.StateEntry) (bool, error), failed func(error)) {
 	request := &holdfastv1.ReadSnapshotRequest{Path: s.path, OperatorUid: operator, StateName: d.GetName(), InParts: true, Declared: d}
 	s.read(ctx, request, take, func(err error) { failed(fmt.Errorf("state %q of operator %q: %w", d.GetName(), operator, err)) })

@@ -26,8 +26,8 @@ type Draft struct {
 	flush  []func() error
 }
 
-// Create starts an empty savepoint in a new subdirectory of directory. It finds a node as [Open] does. If the node refuses the
-// savepoint, a later call returns the error, Commit at the latest. The caller must close the Draft.
+// Create starts an empty savepoint in a new subdirectory of the given directory. It finds a node as [Open] does. If the node
+// refuses the savepoint, Commit or an earlier call returns the error. The caller must close the Draft.
 func Create(ctx context.Context, directory string, options ...holdfast.Option) (*Draft, error) {
 	conn, err := holdfast.Connect(ctx, options...)
 	if err != nil {
@@ -41,9 +41,9 @@ func Create(ctx context.Context, directory string, options ...holdfast.Option) (
 	return d, nil
 }
 
-// Change starts a new savepoint as a copy of s, including its positions and unpublished output, in a new subdirectory of
-// directory. The program can then replace or remove parts of the copy; s is not modified. The caller must close the Draft before
-// it closes s.
+// Change starts a new savepoint as a copy of s, including its positions and unpublished output, in a new subdirectory of the given
+// directory. The program can then replace or remove parts of the copy; s is not modified. The caller must close the Draft before it
+// closes s.
 func (s *Savepoint) Change(ctx context.Context, directory string) (*Draft, error) {
 	return begin(ctx, s.conn, &holdfastv1.BeginSnapshot{Directory: urlOf(directory), Base: s.path})
 }
@@ -270,7 +270,7 @@ func (b *batch) begin(to *Draft, operator, name string) {
 	to.flush = append(to.flush, b.send)
 }
 
-// add adds an entry. If join is set, the entry may be merged with the previous entry of the same key.
+// add adds an entry. If the flag join is set, the entry may be merged with the previous entry of the same key.
 func (b *batch) add(key, value []byte, partition uint32, join bool) error {
 	b.size += len(key) + len(value)
 	if n := len(b.entries); join && n > 0 && bytes.Equal(b.entries[n-1].Key, key) && b.entries[n-1].KeyGroup == partition {

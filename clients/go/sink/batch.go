@@ -55,7 +55,7 @@ func (b Batch) Append(r *Record) Batch {
 }
 
 const (
-	// noTime encodes a record without a timestamp, and noPartition a record whose key determines its partition.
+	// noTime encodes a record without a timestamp, and noPartition encodes a record whose key determines its partition.
 	noTime      = math.MinInt64
 	noPartition = -1
 )

@@ -61,7 +61,7 @@ func (b *Batch) Append(e Entry) {
 	b.rows = append(b.rows, r)
 }
 
-// head notes that the n rows starting at index from have headers after their values.
+// head notes that the n rows starting at the given index have headers after their values.
 func (b *Batch) head(from, n int) {
 	if last := len(b.headed) - 1; last >= 0 && b.headed[last].to == from {
 		b.headed[last].to += n

@@ -178,8 +178,8 @@ type OpenOptions struct {
 // Reader reads some splits of a source. Poll, Positions and Close are called
 // by one goroutine; CommitForDisplay may be called by another one meanwhile.
 type Reader interface {
-	// Poll appends at most max records to b. It returns as soon as it has any records, and otherwise after at most 100 ms or when ctx
-	// ends. io.EOF, with or without records, means that a bounded source has reached its end.
+	// Poll appends at most `max` records to b. It returns as soon as it has any records, and otherwise after at most 100 ms or when
+	// ctx ends. io.EOF, with or without records, means that a bounded source has reached its end.
 	Poll(ctx context.Context, b *Batch, max int) error
 	// Positions appends, for each split in order, the position from which the next Poll would read. That is at least the last record's
 	// offset + 1, and may be more if offsets have gaps.
@@ -221,8 +221,9 @@ type HighWatermarker interface {
 // while the split is known to have no unread records. Without this interface, the ends from [HighWatermarker] are trusted
 // regardless of their age.
 type EndWatcher interface {
-	// RecentEnds is like HighWatermarks, but appends -1 for a split whose end was not confirmed in the last few seconds, or may have
-	// been confirmed before since. It is called about ten times a second, and only in jobs with event time.
+	// RecentEnds is like HighWatermarks, but appends -1 for a split whose end was not confirmed in the last few seconds, or may
+	// have been confirmed before the time in the parameter since. It is called about ten times a second, and only in jobs with
+	// event time.
 	RecentEnds(dst []int64, since time.Time) []int64
 }
 

@@ -48,28 +48,28 @@ class _Selected(AggregateFunction):
 
 
 class Sum(_Selected):
-    """The sum of the values, or of what a function takes from them. It skips None."""
+    """The sum of the values, or of the numbers that a function extracts from them. It skips None."""
 
     def merge(self, a: Any, b: Any) -> Any:
         return b if a is None else a if b is None else a + b
 
 
 class Min(_Selected):
-    """The smallest of the values, or of what a function takes from them. It skips None."""
+    """The smallest of the values, or of the parts that a function extracts from them. It skips None."""
 
     def merge(self, a: Any, b: Any) -> Any:
         return b if a is None or b is not None and b < a else a
 
 
 class Max(_Selected):
-    """The greatest of the values, or of what a function takes from them. It skips None."""
+    """The greatest of the values, or of the parts that a function extracts from them. It skips None."""
 
     def merge(self, a: Any, b: Any) -> Any:
         return b if a is None or b is not None and b > a else a
 
 
 class Average(_Selected):
-    """The average of the values, or of what a function takes from them, as a float. It skips None."""
+    """The average of the values, or of the numbers that a function extracts from them, as a float. It skips None."""
 
     def create_accumulator(self) -> tuple[float, int]:
         return 0.0, 0

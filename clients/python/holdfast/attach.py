@@ -49,8 +49,8 @@ class AttachedOperator:
         self._set("Map", function)
 
     def flat_map(self, function: Any) -> None:
-        """Applies a FlatMapFunction, or a function that yields any number of values for each one; a coroutine function as `map`
-        does."""
+        """Applies a FlatMapFunction, or a function that yields any number of values for each one. A coroutine function runs as it
+        does with `map`."""
         self._set("FlatMap", function)
 
     def process(self, function: Any) -> None:

@@ -35,7 +35,7 @@ from .timers import END_OF_TIME
 from .window import Window
 from .workingcopy import Entry, Missing, PartRequest, Request, Table, WorkingCopy
 
-DIRTY_BYTES = 16 << 20  # of unsent changes, at which processing pauses until some are sent
+DIRTY_BYTES = 16 << 20  # the size of unsent changes at which processing pauses until some are sent
 DRAIN_SECONDS = 3.0
 REPORTS_FOR = 60.0  # minimum seconds for which an attempt reports each record
 BETWEEN_RECORDS = (
@@ -57,7 +57,7 @@ class State(enum.Enum):
     RUNNING = "running"
     FINISHED = "finished"  # Finished was sent, and waits to be acknowledged
     FAILED = "failed"  # the user code is closed, and Failed waits for a stream
-    TAKEN = "taken away"  # by the host, or by the end of the job
+    TAKEN = "taken away"  # ended by the host, or by the end of the job
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,7 +117,7 @@ class Attempt:
         self._records: list[Any] = []  # the batch in hand
         self._processed, self._times = 0, TaskTimes()
         self._reports, self._began = assign.report_records, time.monotonic()
-        self._covered = False  # by a completed checkpoint
+        self._covered = False  # covered by a completed checkpoint
         self._pace = Pace()
         self._heard = 0  # the newest heartbeat that the host has answered
         self._request: Request | None = None
@@ -377,7 +377,7 @@ class Attempt:
                 self._pause()
 
     def _pause(self, many: bool = False) -> None:
-        """Allows a cut between two records, between two timers, or before `many` timers."""
+        """Allows a cut between two records or two timers, or, with `many`, before a group of timers."""
         if many:
             self.end_batch()
             if not self.poller.processing:
@@ -563,7 +563,7 @@ class Attempt:
             self.window.flush()
 
     def _flush_delay(self) -> float:
-        """Returns how long a change may wait for its flush. With checkpoints no output waits for a flush, and a short interval
+        """Returns how long a change may wait for its flush. With checkpoints, no output waits for a flush, and a short interval
         needs no extra flush.
         """
         return self.slot.program.flush_delay * (5 if self.checkpoints.enabled else 1)

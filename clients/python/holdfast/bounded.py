@@ -35,8 +35,8 @@ def _warn(found: job.JobDescription) -> None:
 
 
 def await_output(spec: job.JobSpec, describe: Callable[[int], job.JobDescription], sleep: Callable[[float], None]) -> None:
-    """Returns once the nodes have written the output of a finished job, and raises the problem of a sink that needs a person.
-    `describe` gets the number of the try, and returns an empty description if no node answers."""
+    """Returns once the nodes have written the output of a finished job, and raises the problem of a sink that needs the user's
+    attention. `describe` gets the number of the try, and returns an empty description if no node answers."""
     sinks = [operator.sink for operator in spec.operators]
     only_kafka = all(sink.connector in KAFKA for sink in sinks)
     if only_kafka and not any(sink.delivery_guarantee == job.DELIVERY_GUARANTEE_EXACTLY_ONCE for sink in sinks):

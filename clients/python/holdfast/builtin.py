@@ -23,7 +23,7 @@ class Builtin(Function):
     the bookkeeping around the units."""
 
     time_domains: tuple[TimeDomain, ...] = (TimeDomain.EVENT_TIME,)
-    waits_for_tables = False  # none of its timers fires while tables are read
+    waits_for_tables = False  # none of its timers fires while tables are being read
     ends_with_watermark = False  # its data time ends when the watermark does
     late_tag: OutputTag | None = None
 

@@ -69,7 +69,7 @@ def table_key(update: Any) -> Any:
 def row_in(update: Any, selector: Callable[[Any], Any] | None, row_type: Any) -> Any:
     """Returns the row of a value for the table of a join. `selector` is that of the table's key_by, if it has one.
 
-    The values of a keyed table are its rows, except for pairs of their own key and a row."""
+    The values of a keyed table are its rows. The exception is a pair that consists of the value's own key and a row."""
     if selector is None:
         return update[1]
     is_pair = isinstance(update, (tuple, list)) and len(update) == 2 and type(update) is not parts(row_type)[0]

@@ -139,8 +139,8 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
-    """Converts a value to the type, or rejects it. For each class, it logs the first value that would come back unequal or as
-    another class."""
+    """Converts a value to the type, or rejects it. For each class, it logs the first value that would be decoded as an unequal
+    value or as another class."""
     type_, convert, told = codec.type, codec.hold, set()
     certain = type_ not in (int, str)
 

@@ -70,7 +70,7 @@ class File:
 
     def _decode(self, text: str) -> Any:
         """Returns the file's only YAML document, or None if the document is missing, empty or invalid."""
-        import yaml  # only programs with a file pay for it
+        import yaml  # only programs with a configuration file pay for this import
 
         try:
             documents = list(yaml.compose_all(text, yaml.SafeLoader))

@@ -28,7 +28,7 @@ FILLER = re.compile(rb'null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*"')
 
 
 def _has_only_fillers(row: Any, key: Any) -> bool:
-    """Reports whether a deleted row has nothing but fillers besides the change's own key."""
+    """Reports whether all columns of a deleted row, except the change's own key, are fillers."""
     if row is None or not isinstance(key, dict):
         return False
     known = {name.casefold() for name in key}

@@ -37,7 +37,7 @@ _PLAIN = frozenset(UNCHANGING)  # none of them owns a resource
 
 
 def copied(value: Any) -> Any:
-    """Returns an equal value that shares nothing with this one that a program could change."""
+    """Returns an equal value that shares no mutable part with this one."""
     try:
         return _copy(value)
     except RecursionError:  # the value contains itself
@@ -55,7 +55,7 @@ def listed(results: Iterable[Any] | None) -> list[Any]:
 
 
 def shallow_copier(value: Any) -> Callable[[], Any] | None:
-    """Returns a function that makes copies of a value whose parts cannot be changed, or None for any other value."""
+    """Returns a function that makes copies of a value whose parts are immutable, or None for any other value."""
     kind = type(value)
     copier = _COPIERS.get(kind) or _COPIERS.setdefault(kind, _copier(value))
     if kind is dict or kind is list:
@@ -76,7 +76,7 @@ def _fixed(values: Iterable[Any]) -> bool:
 
 
 def repeats(values: list[Any]) -> bool:
-    """Reports whether one object that can be changed is in the list more than once."""
+    """Reports whether any mutable object is in the list more than once."""
     if len(values) < 2 or type(values[0]) in UNCHANGING and type(values[-1]) in UNCHANGING:
         return False
     if len(set(map(id, values))) == len(values):

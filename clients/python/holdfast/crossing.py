@@ -133,7 +133,7 @@ class Pickled:
         try:
             return list(map(_made if FIELDS in bytes(map(itemgetter(-1), held)) else pickle.loads, held))
         except (AttributeError, ImportError):
-            return list(map(self.give, held))  # give reports what is missing
+            return list(map(self.give, held))  # the method give reports what is missing
 
     def give(self, held: Any) -> Any:
         try:

@@ -144,8 +144,8 @@ class DataStream:
         follow any operator, including `key_by`, windows and joins, and has no state.
 
         A call that raises one of `retry_on` is repeated up to `retries` times, after a pause that starts at `backoff` and
-        doubles. `timeout` is for one value, including its retries. Times are timedeltas or ms. An error or a timeout is a failed
-        record. See also `cached`."""
+        doubles. `timeout` is for one value, including its retries. Times are timedeltas or ms. After an error or a timeout, the
+        record counts as failed. See also `cached`."""
         stays = any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in self._inputs)
         calls = AsyncMap(function, capacity, timeout, retries, backoff, retry_on)
         stream = operate(self._env, "Map", calls, uid, self._without_keys() if stays else self._inputs)
@@ -213,7 +213,8 @@ class DataStream:
         one subtask, which has its state. The selector may be called more than once for a value; the first key counts.
 
         All keys have one type, and a record with a key of another type fails. `key_type` says which one, such as `str` or
-        `tuple[str, Color]`. Without it the keys have the type of the stored state, or else that of most of the first records."""
+        `tuple[str, Color]`. Without it the keys have the type of the stored state, or else the most common key type among the
+        first records."""
         return KeyedStream(self, selector, job.PARTITIONING_HASH, key_type)
 
     def key_by_co_partitioned(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:
@@ -225,7 +226,8 @@ class DataStream:
         self, uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor] = (), key_type: Any = None, timers: bool = False
     ) -> DataStream:
         """Gives each value to a function in another program, in any language, and returns the stream of its results. The other
-        program attaches its function by the uid (`env.attach`, in Go `env.Attach`). The job waits until it has.
+        program attaches its function by the uid (`env.attach`, in Go `env.Attach`). The job waits until that function is
+        attached.
 
         `takes` and `gives` are the types of the values: str, bytes, int, float, bool or a protobuf message. Everything else is
         JSON, for which you can pass `dict`. `states` are the function's keyed states, which are kept when a new version of its
@@ -287,7 +289,7 @@ class DataStream:
 
     def print(self, file: TextIO | None = None) -> DataStreamSink:
         """Writes each value as a line, to standard output by default. With checkpoints it writes at once, so a restart may repeat
-        lines; without them, it writes after the state that the lines show is durable."""
+        lines. Without checkpoints, it writes a line once the state changes that led to it are durable."""
         node = Node(self._env.free_uid(f"{self._node.uid}-print"), "Sink: Print")
         return self._sink(node, lambda _: Lines(node.uid, file))
 
@@ -393,9 +395,9 @@ class KeyedStream(DataStream):
         independently. Values and keys come back unchanged, with the timestamp and headers of their source record. State
         downstream is kept by the topic's partitions, so their number must not change.
 
-        The job needs checkpoints. In the mode EXACTLY_ONCE records pass when a checkpoint completes, each of them once. In the
-        mode AT_LEAST_ONCE they pass at once, and some come twice after a failure. The part after the topic has the parallelism of
-        the operator that follows."""
+        The job needs checkpoints. In the mode EXACTLY_ONCE, each record passes once, when its checkpoint completes. In the mode
+        AT_LEAST_ONCE, records pass immediately, and some come twice after a failure. The part after the topic has the parallelism
+        of the operator that follows."""
         reads = through(self._env, self._inputs[0], self._without_keys(), topic)
         given: Any = self._inputs[0]
         return DataStream(self._env, reads).key_by_co_partitioned(given.selector, given.key_class)
@@ -486,11 +488,11 @@ class KeyedStream(DataStream):
         self, table: DataStream, function: Callable[[Any, Any], Any], how: str = "inner", as_of: bool = False,
         row_type: Any = None, late_output: OutputTag | None = None, uid: str = "",
     ) -> DataStream:
-        """Joins each value with the row of its key in a table: a stream of pairs of a key and a row, where None as a row deletes.
-        A stream of Change is a table too, by its primary key; a key of several columns is a tuple. After `key_by` a table has
-        those keys, and its values are the rows, unless they are changes, or pairs that begin with their key.
-        Whenever the job starts or restarts, values wait until the table has been read to its end. The source of the table starts
-        at the earliest offset, unless it is told otherwise.
+        """Joins each value with the row of its key in a table. A table is a stream of pairs of a key and a row, in which a row of
+        None deletes the key. A stream of Change is a table too, keyed by its primary key; a key of several columns is a tuple. If
+        you call `key_by` on a table, it has those keys, and its values are the rows, unless they are changes or pairs that begin
+        with their key. Whenever the job starts or restarts, values wait until the table has been read to its end. The source of
+        the table starts at the earliest offset, unless it is configured otherwise.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
         row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.
@@ -542,7 +544,8 @@ def _none(value: Any) -> str:
 
 class ConnectedStreams:
     """Two streams that one function processes. If both are keyed, values with the same key share its keyed state. Values of a
-    stream without keys have no keyed state; with `broadcast` they can change a broadcast state that the others read."""
+    stream without keys have no keyed state. After `broadcast`, they can change a broadcast state that the function reads for the
+    other stream."""
 
     def __init__(self, env: Graph, first: DataStream, second: DataStream) -> None:
         self._env, self._streams = env, (first, second)

@@ -20,8 +20,8 @@ class Decoded:
     """Decodes the values of one state. Each reader gets its own copy, since it may change the value.
 
     A value without mutable parts is decoded when it is read for the second time, and copied from then on. Any other value is
-    decoded each time, which is the quickest way to copy it. Values are found by their bytes, so updates, undos and evictions from
-    the working copy never make the cache stale."""
+    decoded each time, because that is the quickest way to copy it. Values are found by their bytes, so updates, undos and
+    evictions from the working copy never make the cache stale."""
 
     __slots__ = ("_give", "_untyped", "makers")
 

@@ -18,7 +18,7 @@ class EventTimeTimer:
     """Declares a timer for `@stateful`: one for each key, which fires once the watermark has reached its time.
 
     When the timer fires, `function` is called with the key. It also gets the states that its parameters name, and `timestamp`,
-    the time of the timer, if it names that. It may yield values, as with flat_map:
+    the time of the timer, if it has a parameter of that name. It may yield values, as with flat_map:
 
         def remind(number, order):
             yield f"{number} is not paid: {order.value()}"

@@ -221,7 +221,7 @@ class EdgeStage(Stage):
             blame(error, uid)
             raise
 
-    # Each has a version for all values of a batch, which may fail on one of them, and a version for a single value
+    # Each of these has a version for all values of a batch, which may fail on one of the values, and a version for a single value
 
     def _all_keys(self, values: list[Any]) -> list[Any]:
         keys = self.operator.keys.select(self.selector, values)  # type: ignore[arg-type]

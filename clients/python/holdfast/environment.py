@@ -35,7 +35,7 @@ from .through import Ends, align, check_topics, strategies
 from .uids import judge, numbered, renamed
 from .watermarks import WatermarkStrategy, tell_time
 
-CONNECTOR_INTERVAL = 10_000  # ms between the checkpoints of a job whose connectors need some, unless it sets an interval
+CONNECTOR_INTERVAL = 10_000  # the ms between checkpoints for a job whose connectors need checkpoints and that sets no interval
 
 log = logging.getLogger("holdfast")
 
@@ -89,9 +89,9 @@ class StreamExecutionEnvironment(Settings):
         """Starts a stream with the records of a KafkaSource, a FileSource, a ConnectorSource or a CursorSource.
 
         For a source with a format, the second argument is the class of its rows, such as a dataclass; without it they are dicts.
-        For other topics it turns a confluent_kafka.Message into a value; by default the values are the text of the records.
-        `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source.
-        The default is "source"; a further source with a format is named after its first topic or path."""
+        For other topics, the second argument turns a confluent_kafka.Message into a value; by default the values are the text of
+        the records. `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source. The
+        default is "source"; a further source with a format is named after its first topic or path."""
         if isinstance(source, (str, os.PathLike, list)):
             raise JobProgramError(
                 f"{source!r:.100} is not a source: use FileSource(path, format), KafkaSource or from_collection"

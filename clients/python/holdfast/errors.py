@@ -46,7 +46,7 @@ class UnreadableError(HoldfastError, ValueError):
 
 
 class Failure(HoldfastError):
-    """Why an attempt cannot continue, as it is reported to the host: an ErrorReason and a FailureClass."""
+    """Describes why an attempt cannot continue, in the form that is reported to the host: an ErrorReason and a FailureClass."""
 
     def __init__(
         self, message: str, reason: Any = errors.ERROR_REASON_EXTERNAL, failure_class: Any = FAILURE_CLASS_EXTERNAL,
@@ -58,7 +58,8 @@ class Failure(HoldfastError):
 
 
 USER_CODE = (Exception, SystemExit, asyncio.CancelledError)
-"""The exceptions that user code may raise. The last two are not Exceptions, and come from libraries that end a program or a task.
+"""The exceptions that user code may raise. The last two are not subclasses of Exception. They come from libraries that end a
+program or a task.
 """
 
 

@@ -21,7 +21,7 @@ from .timers import END_OF_TIME
 from .workingcopy import Request, Table
 
 TELL_EVERY = 0.1  # the minimum seconds between two SourceTimes
-MOST_AHEAD = 4096  # times that are kept for a source that follows a sink and lags
+MOST_AHEAD = 4096  # how many times are kept for a lagging source that follows a sink
 
 
 class DueRequest(Request):

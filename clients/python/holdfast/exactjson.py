@@ -102,12 +102,12 @@ BASES: dict[type, Callable[[Any], Any]] = {
     str: str.__str__, int: int.__int__, float: float.__float__, tuple: tuple, list: list, dict: dict, bytes: bytes, set: set,
     frozenset: frozenset,
 }
-"""The base types as which instances of unknown subclasses are stored."""
+"""The base types in which instances of unknown subclasses are stored."""
 
 FOREIGN: dict[type, Callable[[Any], Any]] = {
     datetime: lambda value: datetime.fromisoformat(datetime.isoformat(value)), numbers.Integral: index, numbers.Real: float,
 }
-"""The same for times and numbers from other packages, such as pandas and numpy."""
+"""The base types for times and numbers from other packages, such as pandas and numpy."""
 
 
 def of_numpy(value: Any) -> Any:

@@ -84,12 +84,12 @@ class Execution:
     `stopped`."""
 
     def __init__(self, nodes: Nodes, program: Program, slots: int, parallelism: int, stopped: threading.Event) -> None:
-        """`slots` is 0 if the program runs as many slots as the job needs. If the node does not report that number, it is one for
-        each subtask.
+        """`slots` is 0 if the program runs as many slots as the job needs. If the node does not report that number, the program
+        runs one slot for each subtask.
         """
         self._nodes, self._program, self._slots, self._parallelism, self._stopped = nodes, program, slots, parallelism, stopped
         self._signals, self.job_id = Signals(), ""
-        self._release = ""  # of a program that attaches to a job
+        self._release = ""  # set for a program that attaches to a job
         self._logged = -LOG_EVERY
         # gets the existing job with this name, before submission
         self.look: Callable[[job.JobDescription | None], None] | None = None

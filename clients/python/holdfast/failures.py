@@ -21,7 +21,7 @@ from .policies import RecordErrors
 from .sinks import Output, ProducerRecord
 
 PACKAGE = os.path.dirname(__file__)
-PREFIX = "__holdfast.errors."  # of the headers of a dead letter
+PREFIX = "__holdfast.errors."  # the prefix of the headers of a dead letter
 SAID = "topic", "partition", "offset", "operator"  # the details of a failure that go into a dead letter's headers
 ERROR_BYTES = 8 << 10  # the limit on error text for the host
 PIECE_BYTES, ERROR_CHARACTERS, STACK_CHARACTERS = 100, 2000, 8 << 10
@@ -263,7 +263,7 @@ class Tolerance:
         policies = [self._default, *self._own.values()]
         self.letters = [policy.letters for policy in policies if policy.letters is not None]
         self.retries = any(policy.errors.action == "retry" for policy in policies)
-        self.count = 0  # of records and other units that failed
+        self.count = 0  # the number of records and other units that failed
         self.units = 0  # successful units other than records
         self._batch = self._next = 0  # the numbers of the batch's first record, and of the record after the newest failure
         self._row = self._unit_row = self._failed_units = self._units_before = 0

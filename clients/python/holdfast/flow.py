@@ -16,14 +16,14 @@ Take = Callable[[Withdrawal], None]
 
 @dataclasses.dataclass
 class Flow:
-    """What the graph says about the provisional results around one operator."""
+    """Holds the facts about the provisional results around one operator, as derived from the graph."""
 
     definition: job.OperatorDefinition | None = None  # of a window or a join
     opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional
     lag: int = 0  # ms after data time during which upstream operators may change an input
-    own_lag: int = 0  # the same for this operator's own results
+    own_lag: int = 0  # the same limit for this operator's own results
     stamps: bool = False  # an operator downstream needs the stamps of its output
     feeds_event_time: bool = False  # its output can reach a window or a join that goes by event time
 

@@ -55,9 +55,10 @@ def _columns(columns: str | type | None) -> str | None:
 class Csv(Format):
     """CSV files with a header.
 
-    `columns` is a class, or a text in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)". Without it, a
-    source converts the text by the fields of the stream's class. `time_zone` is the zone of times without an offset, and
-    `date_order` (DMY, MDY or YMD) says how to read 01/02/2026. `escape_formulas` keeps a spreadsheet from running output."""
+    `columns` is a class, or a text in the notation of Flink SQL: "id BIGINT NOT NULL, amount DECIMAL(12,2)". Without it, a source
+    converts the text by the fields of the stream's class. `time_zone` is the zone of times without an offset, and `date_order`
+    (DMY, MDY or YMD) says how to read 01/02/2026. With `escape_formulas`, a sink escapes text that a spreadsheet would otherwise
+    run as a formula."""
 
     def __init__(
         self, columns: str | type | None = None, *, delimiter: str | None = None, header: bool | None = None,
@@ -104,8 +105,8 @@ class Text(Format):
 class Registry(Format):
     """Kafka records whose Avro, Protobuf or JSON schema is in a Schema Registry.
 
-    `password` and `token` name secrets of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}. A source resolves Avro to
-    `schema`. A sink writes with `schema`, or else with the newest schema of its subject."""
+    `password` and `token` name secrets of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}. A source reads Avro records
+    with `schema` as the reader's schema. A sink writes with `schema`, or else with the newest schema of its subject."""
 
     def __init__(
         self, url: str, *, user: str | None = None, password: str | None = None, token: str | None = None,

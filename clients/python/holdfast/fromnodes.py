@@ -16,7 +16,7 @@ from .crossing import Typed
 from .errors import UnreadableError
 
 LENGTH, NULL = struct.Struct("<I"), 0xFFFFFFFF
-UNREADABLE = b"\xff"  # replaces a row, and precedes a list of the reason and the input (S27)
+UNREADABLE = b"\xff"  # this mark replaces a row, and precedes a list of the reason and the input (S27)
 
 
 class Texts(Typed):

@@ -148,8 +148,8 @@ class OnTimerContext(ProcessContext):
 class Function:
     """The base of all function classes.
 
-    `open` is called before the first record of each attempt, and once by `execute`, since the job's specification lists the
-    states. `close` is called at the end of each attempt. Each attempt has a shallow copy of the object. An optional method
+    `open` is called before the first record of each attempt, and once by `execute`, to find the states for the job's
+    specification. `close` is called at the end of each attempt. Each attempt has a shallow copy of the object. An optional method
     `snapshot_state(checkpoint_id)` is called between two records, before operator state is stored."""
 
     def open(self, runtime_context: RuntimeContext) -> None:

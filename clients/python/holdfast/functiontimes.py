@@ -13,7 +13,7 @@ from typing import Any
 from ._proto import probe_pb2 as probe
 
 SAMPLE_EVERY = 0.037  # seconds; a prime number of ms avoids keeping step with user timers
-WINDOW = 2.0  # s over which a share is computed
+WINDOW = 2.0  # seconds over which a share is computed
 
 _sampling = threading.Lock()
 

@@ -25,8 +25,8 @@ from .waiting import WAITING
 from .watermarks import Assigning, WatermarkStrategy
 
 Build = Callable[[Task, "Input", "Stage | None"], Any]
-"""Builds the receiver for an operator's input, and everything downstream. It takes a batch at a time or, after a stage, single
-values.
+"""Builds the receiver for an operator's input, and everything downstream. The receiver takes a batch at a time or, after a stage,
+single values.
 """
 
 MAX_PARALLELISM = 1 << 15
@@ -42,7 +42,7 @@ class Input:
     selector: Callable[[Any], Any] | None = None  # of the key
     key_type: str = ""  # the type of the keys as nodes name it, if known
     key_class: Any = None  # the type of the keys, if the program declares it
-    partitioner: Callable[[Any, int], int] | None = None  # picks the subtask for a value, given their number
+    partitioner: Callable[[Any, int], int] | None = None  # picks the subtask for a value, given the number of subtasks
     number: int = 0  # of the operator's inputs
     argument: int = 0  # 1 or 2 for the inputs of a function with two streams
     table: bool = False  # it is the table of a join

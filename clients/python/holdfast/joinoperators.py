@@ -259,7 +259,7 @@ class TableJoin(Joining):
             self._note_row_after_value()
 
     def _takes_miss(self) -> bool:
-        """Remembers that a value of the current key has found no row. Returns whether the value is emitted all the same."""
+        """Remembers that a value of the current key has found no row. Returns whether the value is emitted anyway."""
         if len(self._misses) == REMEMBERED_MISSES:
             self._misses.clear()
         self._misses.add(self._operator.held_key())

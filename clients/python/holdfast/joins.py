@@ -76,7 +76,7 @@ class IntervalJoined(Generic[S]):
         self._process, self._types, self._how, self._bounds, self._late = process, types, how, bounds, late
 
     def between(self, lower_bound: Duration, upper_bound: Duration) -> IntervalJoined[S]:
-        """Sets by how much the time of the second value may differ from the first one's, both bounds included. To match
+        """Sets how much the time of the second value may differ from the time of the first. Both bounds are inclusive. To match
         payments to orders, you might use timedelta(0) and timedelta(minutes=15). Values are kept for the length of the
         interval."""
         lower, upper = (milliseconds("a bound of an interval", bound, -(1 << 62)) for bound in (lower_bound, upper_bound))

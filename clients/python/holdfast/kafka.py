@@ -42,16 +42,16 @@ class KafkaSource:
 
     `properties` are librdkafka's, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
     isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job without
-    a checkpoint starts at `starting_offsets`, by default at the committed offsets of the group, else where auto.offset.reset
-    says; the table of a join starts at the earliest offsets. `bounded` gives the offsets at which the source ends, and the job is
-    then FINISHED.
+    a checkpoint starts at `starting_offsets`, which default to the committed offsets of the group or, if there are none, to what
+    auto.offset.reset says. The table of a join starts at the earliest offsets. `bounded` gives the offsets at which the source
+    ends, and the job is then FINISHED.
 
     With `on_nodes`, the nodes read the source and pass the records to the program, which then needs no access to Kafka. The nodes
     then use the properties, as for an exactly-once sink, so the properties cannot name files but may refer to secrets. Such a
     source cannot be followed by `key_by_co_partitioned`.
 
-    With a `format`, such as Registry(url) or Debezium(), the nodes read it too, and decode its records to rows. `event_time` then
-    names the column with the timestamp of each record."""
+    With a `format`, such as Registry(url) or Debezium(), the nodes also read the source, and decode its records to rows.
+    `event_time` then names the column with the timestamp of each record."""
 
     def __init__(
         self,

@@ -103,8 +103,8 @@ def understood(properties: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def accepted(what: str, make: Callable[[dict[str, Any]], Any], config: dict[str, Any]) -> None:
-    """Has librdkafka validate the properties. It connects immediately, which does not matter here, and would wait for the first
-    token from oauth_cb."""
+    """Lets librdkafka validate the properties. That library connects immediately, which does not matter here, and would wait for
+    the first token from oauth_cb."""
     try:
         client = make({name: value for name, value in config.items() if name not in (*CALLBACKS, "logger")} | {"log_level": 0})
         getattr(client, "close", lambda: None)()

@@ -28,7 +28,7 @@ WATCH_EVERY = 3.0  # seconds between checks that the topics are the same and Kaf
 CONFIRM_WITHIN = 1.0  # seconds that a checkpoint waits for the ids of the topics
 BATCH_BYTES = 16 << 20  # the approximate size limit of one poll
 OUT_OF_RANGE = (KafkaError._AUTO_OFFSET_RESET, KafkaError.OFFSET_OUT_OF_RANGE)
-UNREADABLE = (  # librdkafka skips the batch after some of these, and retries others forever
+UNREADABLE = (  # librdkafka skips the batch after some of these errors, and retries the other errors forever
     KafkaError._BAD_MSG, KafkaError._BAD_COMPRESSION, KafkaError._NOT_IMPLEMENTED, KafkaError.MSG_SIZE_TOO_LARGE,
 )
 EPOCH_ENDS = re.compile(r"truncation detected .*broker end offset is (\d+)")

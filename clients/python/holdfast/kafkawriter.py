@@ -112,7 +112,7 @@ class Writer(Output):
         except Exception as error:
             self._fail(error)
         if producer is not None:
-            _drop(producer)  # or its records could be written after the next attempt's output
+            _drop(producer)  # otherwise its records could be written after the next attempt's output
 
     def _produce(self, producer: Any, first: int, records: list[ProducerRecord]) -> None:
         """Produces records. Different partitions confirm them in any order, so the records of one call are counted together."""

@@ -156,7 +156,7 @@ def declared_type(type_: Any) -> str:
 
 
 def _scalar_base(type_: Any) -> type | None:
-    """Returns the scalar type as which the keys of a type are stored, if there is one."""
+    """Returns the scalar type in which the keys of a type are stored, if there is one."""
     kind = parts(type_)[0]
     return next((base for base in (bool, int, float, str, bytes) if isinstance(kind, type) and issubclass(kind, base)), None)
 

@@ -14,7 +14,7 @@ from ._proto import probe_pb2 as probe
 
 MAX_METRICS, NAME_BYTES, MAX_BOUNDS = 200, 128, 64
 DEFAULT_BOUNDS = (*(float(f"{digit}e{power}") for power in range(-3, 6) for digit in (1, 2, 5)), 1e6)
-READ_EVERY = 0.5  # s between two calls of a gauge's function
+READ_EVERY = 0.5  # seconds between two calls of a gauge's function
 
 log = logging.getLogger("holdfast")
 

@@ -40,8 +40,8 @@ class KafkaOffsetsInitializer:
 
     @staticmethod
     def offsets(offsets: Mapping[tuple[str, int], int]) -> KafkaOffsetsInitializer:
-        """Gives the next offset for each (topic, partition). Other partitions start at the group's offset, or else at their
-        first one, and end at their last."""
+        """Gives the next offset for each (topic, partition). Other partitions start at the group's offset, or else at their first
+        offset. As a bound, they stop at their end."""
         return KafkaOffsetsInitializer("specific-offsets", named=dict(offsets))
 
     def check(self, prefix: str, has_group: bool) -> None:

@@ -25,8 +25,8 @@ log = logging.getLogger("holdfast")
 
 
 class Sources(threading.Thread):
-    """Has a node run a plan, and moves to the next node when one fails. It continues until `stop` is called or the job does not
-    need the plan any more, which the slots learn too. If a node refuses the plan, `fatal` says why, and `failed` is set."""
+    """Asks a node to run a plan, and moves to the next node when one fails. It continues until `stop` is called or the job does
+    not need the plan any more, which the slots learn too. If a node refuses the plan, `fatal` says why, and `failed` is set."""
 
     def __init__(
         self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event

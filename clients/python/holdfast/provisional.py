@@ -87,7 +87,7 @@ class Input(NamedTuple):
     number: int
     version: int
     total: int  # with number 0, how many inputs the origin has
-    data: bytes = b""  # what the operator needs to withdraw the value, or to fold it in
+    data: bytes = b""  # the data that the operator needs to withdraw the value, or to fold it in
 
     def key(self) -> bytes:
         return _KEY.pack(self.time + SIGN, self.origin, self.number)

@@ -1,4 +1,6 @@
-"""Tells whoever deploys a program whether it is ready: it runs, waits for its turn, or stands by for another release."""
+"""Reports to a deployment system whether a program is ready. A program is ready if it runs, waits for its turn, or stands by for
+another release.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +16,8 @@ from typing import Any
 from .errors import ExecutionError
 
 STEADY = 10.0
-"""The seconds that a program must run its job before it counts as ready. A deployment then stops the previous program, which
-needs time to complete a checkpoint first."""
+"""The seconds that a program must run its job before it counts as ready. A deployment then stops the previous program, so the new
+one needs time to complete a checkpoint first."""
 HEALED = 120.0
 """The seconds for which a program is not ready after a failed attempt, unless a new attempt runs steadily. This exceeds the
 longest usual pause before a restart."""

@@ -137,7 +137,7 @@ class Session:
         self.report: Callable[[pb.Heartbeat], None] = lambda _: None  # adds metrics, times, samples and log lines
         self.peek: Callable[[Stream, pb.Peek], None] = lambda *_: None
         self.in_hand: pb.RecordPlace | None = None  # the attempt's next record, if the host asks for it
-        self._beats, self._beating = 0, threading.Lock()  # or the last heartbeat could name an older record
+        self._beats, self._beating = 0, threading.Lock()  # otherwise the last heartbeat could name an older record
         self.stream: Stream | None = None
         self.closing = threading.Event()
         self._next, self._step = nodes.turn(hello.process_id)

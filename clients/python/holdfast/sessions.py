@@ -42,8 +42,8 @@ def _merge_parts(held: Parts, start: int, end: int) -> Merged:
 
 
 class Sessions(WindowOperator):
-    """Windows that end when a key has had no value for a gap. A session that grows keeps its timer, which sets another when it
-    fires.
+    """Windows that end when a key has had no value for a gap. A session that grows keeps its timer. When that timer fires too
+    early, it sets another.
 
     The stored parts are the sessions that the final values form. Provisional inputs may join several parts, so the sessions that
     emit results are computed from both. If a session changes after it has emitted a result, a note of its former bounds stays in
@@ -73,7 +73,9 @@ class Sessions(WindowOperator):
         return handle
 
     def _add_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> bool:
-        """Counting cannot fail, so counts change in one pass. Times within one gap begin at most one session of a key."""
+        """Counting cannot fail, so counts change in one pass. Values whose times lie within one gap can begin at most one session
+        for each key.
+        """
         table, gap, reached = self._table, self._windows.gap, self._time.reached
         if not self._accumulators.only_counts or span[1] - span[0] > gap:
             return super()._add_all(entries, values, times, span)

@@ -200,16 +200,17 @@ class Settings:
         return self
 
     def set_max_idle_lag(self, lag: Duration) -> Any:
-        """Sets how long a partition may be silent while others deliver, before windows stop being kept for its records; 5 minutes
-        by default. It has no effect in strict time."""
+        """Sets how long closed windows are kept for the records of a partition that is silent while other partitions deliver. The
+        default is 5 minutes. It has no effect in strict time."""
         self._max_idle_lag = milliseconds("the max idle lag", lag)
         return self
 
     def set_restore(
         self, path: str, *, allow_non_restored_state: bool = False, claim: bool = False, output_mode: str = ""
     ) -> None:
-        """Starts the job from a savepoint or a retained checkpoint, unless it is running already. With `claim` the job owns
-        its files. `output_mode` is TAKE_OVER or FORK, for output of exactly-once sinks that is not published yet."""
+        """Starts the job from a savepoint or a retained checkpoint, unless it is running already. With `claim`, the job owns the
+        snapshot's files. `output_mode` is TAKE_OVER or FORK, and decides what happens to output of exactly-once sinks that is not
+        published yet."""
         if output_mode not in ("", "TAKE_OVER", "FORK"):
             raise JobProgramError(f"output_mode must be TAKE_OVER or FORK, but is {output_mode!r}")
         self._restore = job.RestoreFrom(

@@ -18,7 +18,7 @@ from .errors import USER_CODE, JobProgramError, TooLargeError, blame
 from .session import Inbox, Link
 from .window import Window
 
-BATCH_BYTES = 256 << 10  # of output for the host, at which a batch is sent at once
+BATCH_BYTES = 256 << 10  # the amount of output for the host at which a batch is sent at once
 SOON = 0.1  # the maximum seconds that records for other subtasks wait
 MOST_AHEAD = 50 * 60_000  # ms that a timestamp may be ahead of the clock: by default Kafka 4 refuses more than an hour
 RECORD_BYTES = 48  # the maximum overhead of a record in a message

@@ -23,7 +23,7 @@ from .sinks import octets
 from .timewindows import milliseconds
 from .watermarks import millis, takes_two
 
-PART_BYTES = 1 << 20  # of one message of an answer, unless a single value is larger
+PART_BYTES = 1 << 20  # the size limit of one message of an answer, unless a single value is larger
 VALUE_BYTES = 3 << 20
 
 

@@ -21,7 +21,7 @@ class Newest(NamedTuple):
 
     time: int  # the highest timestamp that counts
     data_time: int  # the same, with future timestamps capped at their time of reading
-    offset: int  # of the record with the highest timestamp
+    offset: int  # the offset of the record with the highest timestamp
 
 
 class SplitTimes:

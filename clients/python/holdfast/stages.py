@@ -81,7 +81,7 @@ class Stage:
 
     def reach(self, start: int, stop: int) -> int:
         """Returns the record up to which this stage can catch up with other stages. Catching up is never interrupted, so its
-        steps are short if they could emit more than there is room for (12.3)."""
+        steps are short if they could emit more than fits into the send window (12.3)."""
         return start + 1 if self.puts_out else stop
 
     def clear(self) -> None:

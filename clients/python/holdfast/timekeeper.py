@@ -21,8 +21,8 @@ from .totals import moment
 from .units import fatal
 from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, WorkingCopy
 
-PAGE = 4096  # timers that are fetched at a time, with the state of their keys
-SWEPT = 256  # timers that are taken out together; an event interrupts them, and the rest is put back
+PAGE = 4096  # how many timers are fetched at a time, with the state of their keys
+SWEPT = 256  # how many timers are taken out together; an event interrupts them, and the rest are put back
 MERGED = 16  # up to this many sorted timers per heap item, sorting beats the heap
 TRIM_FROM = 10_000  # changes that are remembered before the stored ones are dropped
 LONGEST_NAME = 200  # characters
@@ -305,7 +305,7 @@ class OperatorTime:
         self.reached = self.data_time = BEGIN_OF_TIME  # the times up to which timers are firing or have fired
         self.fired_through = BEGIN_OF_TIME  # the latest event timer that the final watermark has fired
         self.passed = BEGIN_OF_TIME  # the data time whose timers have all fired
-        self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so new results overtake no held ones
+        self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so that new results do not overtake held ones
         self._lag = 0  # how far its data time trails the subtask's, as upstream results may change
         self._ends_with_watermark = False
         self.loading = False  # it waits for its table, and none of its timers fires
@@ -655,7 +655,7 @@ class Timekeeper:
         return ((timestamp, "", keys[done - 1]), items[done - 1]) if done else None
 
     def _sweep_keys(self, operator: Any, timers: Timers, timestamp: int, keys: Sequence[Any]) -> int:
-        """Has the operator handle the timers of some keys, and sets their next timers. Returns how many it has handled."""
+        """Lets the operator handle the timers of some keys, and sets their next timers. Returns how many it has handled."""
         (table,) = operator.tables
         if not all(entries := table.find(keys)):
             self._fetch(operator, set(keys))

@@ -317,7 +317,7 @@ class CalendarWindows:
         unit: Literal["week", "month", "quarter", "year"], offset: Duration = 0, time_zone: str | tzinfo | None = None
     ) -> TimeWindows:
         """Returns windows that follow the calendar in UTC or in a time zone. Weeks begin on Monday. An offset shifts the windows
-        on the zone's clock: weeks by any duration, and the others by less than 28 days into the future."""
+        on the zone's clock. Weeks may be shifted by any duration, and the other units only forward, by less than 28 days."""
         shift = milliseconds("the offset of windows", offset, -(1 << 62))
         if unit == "week":
             return _windows(7 * DAY, 7 * DAY, (FIRST_MONDAY + shift) % (7 * DAY), time_zone, True)

@@ -1,5 +1,5 @@
 """The encoding of values of declared types. msgspec encodes them as the JSON that programs in other languages also use. A value
-that this does not restore exactly is written as extended JSON (exactjson)."""
+that plain JSON does not restore exactly is written as extended JSON (exactjson)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from .typewalk import UNIONS, Known, Types, belongs, is_bare, parts
 
 log = logging.getLogger("holdfast")
 
-MISFITS = 100  # values that miss their annotations before msgspec is bypassed
+MISFITS = 100  # how many values may mismatch their annotations before msgspec is bypassed
 SHAPES = 1000  # the maximum number of remembered shapes
 NO_LISTS = (str, bytes, bytearray, Mapping)  # although they can be iterated over
 _SCALARS = (str, int, float, bytes, type(None))

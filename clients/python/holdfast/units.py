@@ -15,7 +15,7 @@ from ._proto import operator_pb2 as pb
 from .errors import USER_CODE, Failure, TooLargeError, blame, blamed, culprit
 from .failures import Failed, Unit, stack, text
 
-LOG_EVERY = 10.0  # s between two lines about retries
+LOG_EVERY = 10.0  # seconds between two log lines about retries
 
 log = logging.getLogger("holdfast")
 

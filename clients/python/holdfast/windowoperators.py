@@ -29,8 +29,8 @@ from .workingcopy import Entry
 EARLY, REVISE = "early", "revise:"
 """The name of the timers for early results, and the prefix of the timers for pending revisions. EARLY is followed by a colon and
 the start of the window if only the window's provisional inputs have changed."""
-MOST_KEPT = 1024  # parts kept only for revisions at which data time is asked to advance
-INPUTS_PER_SECOND = 20_000  # provisional inputs of a key that space its early results a second apart
+MOST_KEPT = 1024  # the number of parts kept only for revisions at which data time is asked to advance
+INPUTS_PER_SECOND = 20_000  # the number of provisional inputs of a key at which its early results are a second apart
 FARTHEST = 1 << 62  # ms from 1970 at which a part cannot be stored any more
 SMALL = (int, float)  # accumulators that never grow
 NUMBER_BYTES = 24  # the maximum size of a number in JSON
@@ -576,5 +576,5 @@ class WindowOperator(Builtin):
         return True
 
     def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
-        """Adds the parts from the former state, and sets their timers. No time from `timer` on had passed."""
+        """Adds the parts from the former state, and sets their timers. Time had not yet reached `timer`."""
         raise NotImplementedError

@@ -24,10 +24,10 @@ PUT, DELETE, APPEND = pb.FLUSH_OP_PUT, pb.FLUSH_OP_DELETE, pb.FLUSH_OP_APPEND
 MAP_PUT, MAP_DELETE = pb.FLUSH_OP_MAP_PUT, pb.FLUSH_OP_MAP_DELETE
 OPERATION_BYTES = 6  # the overhead of an operation in a flush (10)
 ENTRY_BYTES = 150  # the approximate overhead of a key and a value in a dict
-PACKED = 1024  # entries that become columns at a time, so that they are fetched from memory once
+PACKED = 1024  # how many entries become columns at a time, so that they are fetched from memory once
 REMOVED_BYTES = 32 << 10  # the size limit of the operand of one MAP_DELETE
 OPERAND_BYTES = 64 << 10  # the size limit of other operands on a list or map that may be large
-PROBED_KEYS = 4096  # keys that are still fetched although the state is said to have begun empty
+PROBED_KEYS = 4096  # how many keys are still fetched although the state is said to have begun empty
 DIVIDED: Any = object()  # stands for a large list or map, which is read entry by entry
 
 Columns = tuple[bytes, list[int], bytes]
@@ -363,7 +363,9 @@ class Changes:
         return ops, values, data, lengths, key_lengths
 
     def take(self, room: int, first: bool) -> tuple[pb.FlushSection | None, int]:
-        """Returns the operations that fit into `room` bytes, and their size. The `first` of a frame always has at least one."""
+        """Returns the operations that fit into `room` bytes, and their size. If `first` says that the frame is still empty, it
+        returns at least one operation.
+        """
         i, key_ends, ends = self._taken, self._key_ends, self._ends
 
         def size(j: int) -> int:

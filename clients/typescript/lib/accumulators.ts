@@ -20,7 +20,7 @@ export function canAccumulate(windows: Windows): boolean {
   return slide <= size && size <= MOST_ACCUMULATORS * slide
 }
 
-/** Creates the work for a window that aggregates values into accumulators. Each of the two has its own codec. */
+/** Creates the work for a window that aggregates values into accumulators. Values and accumulators each have their own codec. */
 export function accumulating<T, A>(f: Aggregate<T, A, unknown>, values: Codec<T>, codec: Codec<A>): Work {
   function add(at: Instance): void {
     const [stored, valueCodec] = [new Cells(at.call.states[0]), at.references.reading(values, true)]

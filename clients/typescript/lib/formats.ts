@@ -52,7 +52,7 @@ export interface CsvOptions extends FormatOptions, TextOptions {
   decimalSeparator?: "." | ","
   /** How a source interprets a date such as 01/02/2026. */
   dateOrder?: "DMY" | "MDY" | "YMD"
-  /** Prevents spreadsheets from running text that the sink writes as a formula. */
+  /** Escapes text that a spreadsheet would otherwise run as a formula. It applies to sinks. */
   escapeFormulas?: boolean
 }
 
@@ -69,7 +69,9 @@ export interface RegistryOptions extends FormatOptions {
   token?: string
   /** The subject for a sink; `TOPIC-value` by default. */
   subject?: string
-  /** A source resolves Avro data to this schema. A sink writes with this schema instead of the subject's latest. */
+  /**
+   * A source reads Avro data with this as the reader's schema. A sink writes with this schema instead of the subject's latest.
+   */
   schema?: string | object
   /** Lets a sink register `schema`. */
   autoRegister?: boolean

@@ -27,7 +27,10 @@ export class Vertex {
   /** The names of the functions that have joined the step after its first one. */
   readonly joined: string[] = []
 
-  /** A step that `keeps` state or positions must have a unique uid. Other steps get a numeric suffix if necessary. */
+  /**
+   * If `keeps` is set, the step has state or positions, and must have a unique uid. Other steps get a numeric suffix if
+   * necessary.
+   */
   constructor(
     readonly step: DeepPartial<Step> & { uid: string; onRecordError?: RecordErrorAction },
     readonly edges: Edge[],

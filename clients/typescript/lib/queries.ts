@@ -24,7 +24,7 @@ export interface StateQuery<K, V> {
   get(key: K): Promise<QueryEntry<K, V>>
   /** Returns one entry for each of up to 10,000 keys, in order and from the same checkpoint. */
   getMany(keys: Iterable<K>): Promise<QueryEntry<K, V>[]>
-  /** `next` is the token of the next page, and empty after the last one. A large list or map may continue there. */
+  /** `next` is the token of the next page, and empty after the last one. A large list or map may continue on the next page. */
   page(token?: string, size?: number): Promise<{ entries: QueryEntry<K, V>[]; next: string }>
   /** Returns a query for the working state, which is fresher but is rolled back after a failure. */
   live(): StateQuery<K, V>

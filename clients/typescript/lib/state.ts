@@ -304,8 +304,8 @@ export const aggregating = <In, A, Out>(codec: Codec<A>, f: Aggregate<In, A, Out
   )
 
 /**
- * A list for each subtask. When the parallelism changes its elements are redistributed; with `union` each subtask restores
- * all.
+ * A list for each subtask. When the parallelism changes, its elements are redistributed. With `union`, each subtask restores the
+ * elements of all subtasks.
  */
 export const operatorList = <T>(codec: Codec<T>, { union = false } = {}): Declaration<ListState<T>> =>
   declare(union ? Kind.UNION_LIST : Kind.OPERATOR_LIST, codec, {}, openList<T>)

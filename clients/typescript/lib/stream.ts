@@ -56,7 +56,7 @@ export function valuesOf<T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> {
   return behind(from, read, codec, output)
 }
 
-/** What streams with and without keys have in common. */
+/** The common base of streams with and without keys. */
 export class Flow<K, T> {
   constructor(
     protected readonly taps: Tap<T>[],

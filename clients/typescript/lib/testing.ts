@@ -23,7 +23,7 @@ import { isStateless, isWithdrawn, type Lags, lagsOf, longestWaitOf, unstamped }
 import { type Clock, final, type Host, type Item, type Keyed, window } from "./testwindows.js"
 
 type Entry = { value: Buffer; mapKey: Buffer | null; written: number }
-/** With `waits` a timer fires only when the watermark rises. */
+/** If `waits` is set, a timer fires only when the watermark rises. */
 type Due = { step: number; time: number; clock: Clock; waits: boolean; owner?: string; fire(): Promise<void> }
 /** A record that waits for an earlier timer of its key. */
 type Waiting = { item: Item; argument: number }

@@ -30,7 +30,7 @@ export type Clock = "event" | "data" | "processing"
 /** What a window or a join needs from the test run. */
 export interface Host {
   readonly strict: boolean
-  /** For how long after data time has passed a result the step may still change it. */
+  /** How long the step may still change a result after data time has passed that result. */
   readonly ownLag: number
   now(clock?: Clock): number
   /** With `waits`, a timer whose time has already passed waits for the next watermark. */

@@ -31,7 +31,8 @@ export type WindowResult<K, V> = {
   end: number
   value: V
   /**
-   * Set if the result replaces an earlier one: the clock had closed the window, and then more of its records arrived in order.
+   * Set if the result replaces an earlier one: the clock had closed the window, and then more of its records arrived without
+   * being out of order.
    */
   revision?: true
   /**

@@ -87,7 +87,7 @@ func (a *Authority) IssueClient(file, user string, groups []string, validity tim
 	}, validity)
 }
 
-// issue signs c with a new key; an Authority without a certificate lets it sign itself.
+// issue signs c with a new key. If the Authority has no certificate yet, c is self-signed.
 func (a *Authority) issue(file string, c *x509.Certificate, validity time.Duration) (expires time.Time, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

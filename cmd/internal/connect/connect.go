@@ -26,8 +26,8 @@ import (
 const DefaultAddress = "127.0.0.1:7070"
 
 const (
-	// Each address gets its share of the patience for one try, within these
-	// bounds, so that a frozen node does not use up all of it.
+	// minTry and maxTry bound one try. Each address gets a share of the total retry time, so that a frozen node does not use up all
+	// of it.
 	minTry, maxTry = 500 * time.Millisecond, 5 * time.Second
 	// slowTry is for a call that waits for nodes which do not answer.
 	slowTry = 20 * time.Second
@@ -83,8 +83,8 @@ func socketPath(address string) (path string, ok bool) {
 	return strings.TrimPrefix(path, "//"), ok
 }
 
-// Open returns a Cluster without connecting yet. A call is retried for patience while no leader or no node answers, but only
-// for [RefusedGrace] if every address refuses connections. A nil client means no TLS.
+// Open returns a Cluster without connecting yet. A call is retried for the duration patience while no leader or no node answers,
+// but only for [RefusedGrace] if every address refuses connections. A nil client means no TLS.
 func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*Cluster, error) {
 	c := &Cluster{addresses: addresses, patience: patience, client: client}
 	for _, a := range addresses {
@@ -178,8 +178,8 @@ func (c *Cluster) do(ctx context.Context, limit time.Duration, call Call) error 
 	}
 }
 
-// Stream runs call, which reads a stream and reports whether it received anything, on one node after another. Stream returns
-// nil when call does, and the last error if no node sends anything within the patience.
+// Stream runs call, which reads a stream and reports whether it received anything, on one node after another. Stream returns nil
+// when call does, and the last error if no node sends anything within the retry time (Patience).
 func (c *Cluster) Stream(ctx context.Context, call func(context.Context, grpc.ClientConnInterface) (read bool, err error)) error {
 	give := time.Now().Add(c.patience)
 	var nobody refusals
@@ -237,8 +237,8 @@ func (c *Cluster) refused(last error) error {
 	return nil
 }
 
-// preferReason returns the more informative error. An error with a reason from the cluster beats a dead member's "connection
-// refused".
+// preferReason returns the more informative error. An error with a reason from the cluster is preferred to a dead member's
+// "connection refused".
 func preferReason(a, b error) error {
 	if a != nil && exit.Reason(a) != "" && exit.Reason(b) == "" {
 		return a

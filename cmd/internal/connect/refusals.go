@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// RefusedGrace is how long a call is retried while every address refuses connections, whatever the patience. A restarting
-// node is back by then, and waiting longer is useless if no node runs.
+// RefusedGrace is how long a call is retried while every address refuses connections, even if the retry time is longer. A
+// restarting node is back by then, and waiting longer is useless if no node runs.
 const RefusedGrace = 3 * time.Second
 
-// door is an address, with whether its machine refused the last connection, which means that the machine is up but nothing listens.
+// door holds an address, and records whether its machine refused the last connection. A refusal means that the machine is up but
+// nothing listens.
 type door struct {
 	refused atomic.Bool
 }
@@ -33,7 +34,7 @@ type refusals struct {
 	since time.Time
 }
 
-// over reports whether they have refused for too long. It is called after each round.
+// over reports whether all addresses have refused connections for too long. It is called after each round of tries.
 func (r *refusals) over(c *Cluster) bool {
 	if !c.allRefuse() {
 		r.since = time.Time{}

@@ -16,7 +16,7 @@ const bootstrapServers = "bootstrap.servers"
 type Options struct {
 	// Topic and Operator select the letters in one topic, and those of one operator.
 	Topic, Operator string
-	// To is a topic that gets the records in place of their own.
+	// To is a topic that gets the replayed records instead of their original topics.
 	To string
 	// AcceptRepeated also replays records that other operators may have processed already.
 	AcceptRepeated bool

@@ -8,7 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// dataTimes returns the highest data time of each chain, by its first operator: as its subtasks report it, or as a checkpoint has it.
+// dataTimes returns the highest data time of each chain, by its first operator. The times come from the reports of the subtasks, or
+// from a checkpoint.
 func dataTimes(d *holdfastv1.JobDescription, c *holdfastv1.Checkpoint) map[string]int64 {
 	times := map[string]int64{}
 	note := func(uid string, dataTime, watermark *int64) {

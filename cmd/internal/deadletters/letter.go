@@ -29,8 +29,8 @@ const (
 	Ready        Status = "ready"
 	Replayed     Status = "replayed"
 	Obsolete     Status = "obsolete"     // the job has read its record again
-	Held         Status = "held"         // it needs a decision or a checkpoint first
-	Unreplayable Status = "unreplayable" // it has no record of a Kafka source
+	Held         Status = "held"         // the letter needs a decision or a checkpoint first
+	Unreplayable Status = "unreplayable" // the letter holds no record from a Kafka source
 )
 
 // Letter is a dead letter.

@@ -53,7 +53,7 @@ func recordAt(records []*kgo.Record, offset int64) (*kgo.Record, error) {
 	return records[i], nil
 }
 
-// fetch returns some records from a place on.
+// fetch returns some records, starting at a place.
 func (o *originals) fetch(ctx context.Context, p Place) ([]*kgo.Record, error) {
 	opts, _, err := kafkaconf.Consumer(o.properties)
 	if err != nil {

@@ -87,7 +87,7 @@ func (j *Job) readLetters(ctx context.Context, t topic, replayed map[digest]bool
 			}
 		}
 		if readAgain && (l.Status == Replayed || l.Status == Obsolete) {
-			d = l.digest("/" + l.Header("reading")) // it must not hide a newer letter of its record
+			d = l.digest("/" + l.Header("reading")) // this letter must not hide a newer letter of the same record
 		}
 		if seen[d] {
 			return nil
@@ -114,7 +114,7 @@ func consume(ctx context.Context, properties map[string]string, topic string, vi
 	if err != nil {
 		return err
 	}
-	// Control records show that the end is reached if the last offset is that of a transaction's marker.
+	// Control records are needed to detect the end when the last offset belongs to a transaction's marker.
 	client, err := kgo.NewClient(append(opts, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))...)
 	if err != nil {
 		return err

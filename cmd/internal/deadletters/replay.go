@@ -17,8 +17,8 @@ import (
 // A transaction ends at this many letters or bytes.
 const batchLetters, batchBytes = 1000, 8 << 20
 
-// Replay replays the letters that are ready. It calls done for each selected letter with its status before the replay, for a ready
-// letter once the copy is committed. Replay is safe to repeat, also after an error.
+// Replay replays the letters that are ready. It calls done for each selected letter, with the status that the letter had before the
+// replay. For a ready letter, that call comes after the copy is committed. Replay is safe to repeat, also after an error.
 func (j *Job) Replay(ctx context.Context, done func(Letter)) error {
 	return j.eachTopic(func(t topic) error {
 		client, err := j.producer(t)

@@ -52,7 +52,7 @@ func (j *Job) readAgain(l Letter) bool {
 	readings, p := j.description.GetReadings(), l.Origin()
 	last := replay.LastReading(readings, p.Topic, uint32(p.Partition), p.Offset)
 	if l.Header("reading") == "" && last == 0 {
-		return readings[0].GetGeneration() != 1 // clients of 0.2.0 do not name the reading, but nothing came before this one
+		return readings[0].GetGeneration() != 1 // clients of 0.2.0 do not name the reading, but this is the first reading
 	}
 	return slices.IndexFunc(readings, func(r *holdfastv1.Reading) bool { return r.GetId() == l.Header("reading") }) < last
 }

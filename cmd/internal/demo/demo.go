@@ -68,7 +68,7 @@ type demo struct {
 	traffic  *traffic
 	watch    *watcher
 	super    *supervise.Supervisor
-	// superDone has Run's result.
+	// superDone receives the result of the supervisor's Run.
 	superDone chan error
 	stopSuper context.CancelFunc
 	stopWatch context.CancelFunc

@@ -27,7 +27,7 @@ func view(ctx context.Context, address string) (*holdfastv1.ClusterServiceDescri
 	return connect.View(ctx, conn)
 }
 
-// leader waits until a node reports that it is the leader. A node with the name not is ignored.
+// leader waits until a node reports that it is the leader. The parameter not names a node to ignore.
 func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
 	var found nodes.Node
 	err := d.until(ctx, "a leader", func(ctx context.Context) (bool, error) {
@@ -135,8 +135,7 @@ func (d *demo) nextCheckpoint(ctx context.Context, k *Kill) (int64, error) {
 	return ended - k.at.UnixMilli(), nil
 }
 
-// settle waits for the second checkpoint from now: the first may have begun
-// before.
+// settle waits for the second checkpoint from now, because the first may already have begun.
 func (d *demo) settle(ctx context.Context) error {
 	job, err := d.describe(ctx)
 	if err != nil {
@@ -234,8 +233,7 @@ func (d *demo) killOperator(ctx context.Context) error {
 	return nil
 }
 
-// midway waits until half a second's records were counted since the checkpoint
-// that was waited for before.
+// midway waits until half a second's worth of records has been counted since the previously awaited checkpoint.
 func (d *demo) midway(ctx context.Context) error {
 	before, _ := d.watch.count()
 	return d.until(ctx, "some records after the checkpoint", func(context.Context) (bool, error) {

@@ -18,7 +18,7 @@ import (
 const (
 	topic      = "input-topic"
 	partitions = 4
-	// tick is how often the producer looks whether the next record is due.
+	// tick is how often the producer checks whether the next record is due.
 	tick = 5 * time.Millisecond
 )
 
@@ -61,7 +61,7 @@ func newTraffic(brokers []string, rate float64) (*traffic, error) {
 	return &traffic{client: client, rate: rate, sent: map[string]int64{}}, nil
 }
 
-// start lets the records flow until pause.
+// start produces records until pause is called.
 func (t *traffic) start(ctx context.Context) {
 	stop, done := make(chan struct{}), make(chan struct{})
 	t.stop, t.done = stop, done

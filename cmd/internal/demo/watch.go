@@ -19,8 +19,8 @@ const watchEvery = 5 * time.Millisecond
 // line is what the example prints: time, word and count.
 var line = regexp.MustCompile(`^\S+: \((.*),(\d+)\)$`)
 
-// watcher follows the output of all workers. A count that its word has not reached before is progress; a line that is printed again
-// after a rollback is not. Safe for concurrent use.
+// watcher follows the output of all workers. A line counts as progress if it shows a new highest count for its word, and not if it
+// is printed again after a rollback. Safe for concurrent use.
 type watcher struct {
 	dir string
 
@@ -44,7 +44,7 @@ type gap struct {
 	// longest is the longest time without progress up to now.
 	longest time.Duration
 	since   time.Time
-	// flows is closed when a record was printed that was sent after the kill.
+	// flows is closed once a record that was sent after the kill has been printed.
 	flows   chan struct{}
 	flowing bool
 }
@@ -153,7 +153,7 @@ func (w *watcher) end(g *gap) time.Duration {
 	return max(g.longest, time.Since(g.since))
 }
 
-// reached reports whether every word was printed with its number in want.
+// reached reports whether every word has been printed with the count that the map want gives for it.
 func (w *watcher) reached(want map[string]int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -165,7 +165,7 @@ func (w *watcher) reached(want map[string]int64) bool {
 	return true
 }
 
-// newest returns the one of these files that got a line last, or "" if none has any.
+// newest returns the file, among those given, that most recently got a line, or "" if all are empty.
 func (w *watcher) newest(files []string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()

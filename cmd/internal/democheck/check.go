@@ -19,24 +19,23 @@ type Input struct {
 	Malformed []string
 }
 
-// Report is the verdict. All but Records, Words, Printed and Reprinted must be
-// 0 in a good run.
+// Report is the verdict. All counts except Records, Words, Printed and Reprinted must be 0 in a good run.
 type Report struct {
 	OK bool `json:"ok"`
-	// Records and Words are those of the topic; Printed counts lines.
+	// Records and Words count the records and words in the topic. Printed counts the printed lines.
 	Records int64 `json:"records"`
 	Words   int   `json:"words"`
 	Printed int64 `json:"printed"`
 	// Lost are records that were not counted or not printed.
 	Lost int64 `json:"lost"`
-	// DoubleCounted is by how much counts in the state are too high.
+	// DoubleCounted is the amount by which the counts in the state are too high.
 	DoubleCounted int64 `json:"double_counted"`
 	// Reprinted counts lines whose count had been printed before, which is correct after a rollback.
 	Reprinted int64 `json:"reprinted"`
 	// MissingPrinted and MissingInState count the two kinds of loss.
 	MissingPrinted int64 `json:"missing_printed"`
 	MissingInState int64 `json:"missing_in_state"`
-	// TooHigh are printed numbers that the topic does not bear out.
+	// TooHigh counts the printed numbers that exceed their word's count in the topic.
 	TooHigh int64 `json:"too_high"`
 	// ExtraKeys are words of the state or the output that nobody produced.
 	ExtraKeys int64 `json:"extra_keys"`
@@ -44,7 +43,7 @@ type Report struct {
 	// Replicas and ReplicasEqual come from the cluster's own comparison.
 	Replicas      int  `json:"replicas"`
 	ReplicasEqual bool `json:"replicas_equal"`
-	// Problems says in words what is wrong, at most maxProblems.
+	// Problems describes what is wrong, in at most maxProblems entries.
 	Problems []string `json:"problems,omitempty"`
 }
 

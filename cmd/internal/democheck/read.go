@@ -28,7 +28,7 @@ type Config struct {
 	Job, UID, State string
 	// OutputDir holds the processes' .out files.
 	OutputDir string
-	// Replicas is how many must be reachable and equal.
+	// Replicas is how many replicas must be reachable and equal.
 	Replicas int
 }
 

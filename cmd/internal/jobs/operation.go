@@ -20,8 +20,7 @@ type Begun interface {
 // Begin starts an operation under a request id.
 type Begin func(ctx context.Context, s holdfastv1.JobServiceClient, requestID string) (Begun, error)
 
-// TakeCheckpoint triggers a checkpoint and waits until it is decided. One that
-// was aborted is an *exit.Error with the reason.
+// TakeCheckpoint triggers a checkpoint and waits until it is decided. An aborted checkpoint yields an *exit.Error with the reason.
 func TakeCheckpoint(ctx context.Context, c *connect.Cluster, job string) (*holdfastv1.Checkpoint, error) {
 	return Operate(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient, id string) (Begun, error) {
 		return s.TriggerCheckpoint(ctx, &holdfastv1.TriggerCheckpointRequest{Job: job, RequestId: id})

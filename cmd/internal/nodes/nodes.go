@@ -31,7 +31,8 @@ type Cluster struct {
 	Bound bool
 	// Flags are passed to each node that is started, in addition to its own flags.
 	Flags []string
-	// NoCheckpointDir keeps the nodes from giving CheckpointDir to jobs, so a job that names nothing has its state in the log.
+	// NoCheckpointDir keeps the nodes from giving CheckpointDir to jobs, so a job without storage settings keeps its state in the
+	// log.
 	NoCheckpointDir bool
 
 	mu     sync.Mutex
@@ -41,7 +42,7 @@ type Cluster struct {
 	roots     []string
 	dataRoots []string
 	replaced  string
-	// children are those that this process started: it reaps them.
+	// children holds the node processes that this process started and must reap.
 	children map[string]*procs.Process
 }
 

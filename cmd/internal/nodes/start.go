@@ -73,8 +73,8 @@ func (c *Cluster) launch(binary string, n *Node) error {
 	return nil
 }
 
-// WaitServing waits until every named node (none named: all) serves, which a
-// node does when it knows a leader. It fails as soon as one of them has ended.
+// WaitServing waits until the named nodes serve, or all nodes if none is named. A node serves when it knows a leader. WaitServing
+// fails as soon as one of the nodes has ended.
 func (c *Cluster) WaitServing(ctx context.Context, limit time.Duration, names ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -50,7 +50,7 @@ func (c *Cluster) checkCertificate(node string) error {
 	return err
 }
 
-// hasRights reports whether `holdfast init` has made the certificates.
+// hasRights reports whether the certificates were made by `holdfast init`, which also sets up permissions.
 func (c *Cluster) hasRights() bool {
 	return mustHave(c.tlsDir, []string{authority.OfClients + ".crt", setup.TokensFile}) == nil
 }

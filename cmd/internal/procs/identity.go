@@ -22,7 +22,7 @@ func Is(pid int, arg string) bool {
 	return err == nil && slices.Contains(args, arg)
 }
 
-// Signal sends a signal to pid if Is(pid, arg), else ErrNotOurs.
+// Signal sends a signal to pid if Is(pid, arg) is true. Otherwise it returns ErrNotOurs.
 func Signal(pid int, arg string, sig syscall.Signal) error {
 	if !Is(pid, arg) {
 		return fmt.Errorf("pid %d: %w", pid, ErrNotOurs)

@@ -22,7 +22,7 @@ type Spec struct {
 	Args []string
 	// Env is added to this process's environment and wins over it.
 	Env []string
-	// Stdout and Stderr stay the caller's to close; nil is /dev/null.
+	// The caller must close Stdout and Stderr. A nil file means /dev/null.
 	Stdout, Stderr *os.File
 	// DieWithParent lets the kernel end the process with SIGKILL if this one
 	// dies without having ended it. Linux only; elsewhere it does nothing.
@@ -87,7 +87,7 @@ func Start(spec Spec) (*Process, error) {
 const identityLimit = time.Second
 
 // awaitIdentity waits until the process has its command line, by which Is recognizes it. Starting a process returns in the middle
-// of exec, before that is so.
+// of exec, before the command line is in place.
 func (p *Process) awaitIdentity() {
 	deadline := time.Now().Add(identityLimit)
 	for p.Alive() && time.Now().Before(deadline) {
@@ -132,7 +132,7 @@ func (p *Process) Alive() bool {
 	}
 }
 
-// Signal sends a signal to the process alone. One that has ended is no error.
+// Signal sends a signal to the process alone. It is not an error if the process has already ended.
 func (p *Process) Signal(sig syscall.Signal) error {
 	if !p.Alive() {
 		return nil
@@ -155,7 +155,7 @@ func ignoreGone(err error) error {
 	return err
 }
 
-// Stop asks with SIGTERM, waits for grace, and ends it with SIGKILL.
+// Stop sends SIGTERM, waits for the grace period, and then sends SIGKILL.
 func (p *Process) Stop(grace time.Duration) error {
 	if err := p.SignalGroup(syscall.SIGTERM); err != nil {
 		return err

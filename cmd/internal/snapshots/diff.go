@@ -9,7 +9,7 @@ import (
 
 // Entries yields entries in the order of key group and key. A Reader is one.
 type Entries interface {
-	// Next returns nil after the last entry, or on an error, which Err has then.
+	// Next returns nil after the last entry or on an error. Err then returns the error.
 	Next() *holdfastv1.StateEntry
 	Err() error
 }
@@ -20,9 +20,8 @@ type Counts struct{ Added, Removed, Changed uint64 }
 // Any reports whether there is a difference.
 func (c Counts) Any() bool { return c != Counts{} }
 
-// Merge compares two states and calls differs for each key that is not the same in
-// both: before is nil where it was added, after where it was removed. It holds one
-// entry of each.
+// Merge compares two states, and calls the function differs for each key whose entries differ. The argument before is nil if the
+// key was added, and the argument after is nil if it was removed. Merge keeps only one entry of each state in memory.
 func Merge(a, b Entries, differs func(before, after *holdfastv1.StateEntry) error) (n Counts, err error) {
 	before, after := a.Next(), b.Next()
 	for before != nil || after != nil {

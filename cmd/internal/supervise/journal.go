@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// runsKept is how many runs are remembered, processesKept how many processes of one.
+	// runsKept is how many runs are remembered, and processesKept is how many processes of each run.
 	runsKept      = 200
 	processesKept = 100
 )

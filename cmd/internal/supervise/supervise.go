@@ -27,8 +27,8 @@ type Config struct {
 	// Env is added to the environment of each process.
 	Env       []string
 	Processes int
-	// Addresses, Parallelism and JobName become HOLDFAST_ADDRESS,
-	// HOLDFAST_PARALLELISM, with 0 for auto, and, unless empty, HOLDFAST_JOB_NAME.
+	// Addresses, Parallelism and JobName become HOLDFAST_ADDRESS, HOLDFAST_PARALLELISM and HOLDFAST_JOB_NAME. A Parallelism of 0
+	// means auto, and an empty JobName sets no variable.
 	Addresses   []string
 	Parallelism int
 	JobName     string
@@ -37,7 +37,7 @@ type Config struct {
 	Restart bool
 	// MinDelay and MaxDelay limit the pause before a restart. The pause doubles with each failure that comes soon after a start.
 	MinDelay, MaxDelay time.Duration
-	// GiveUp ends the run after this many consecutive processes have each lived for less than steady. 0 means never.
+	// GiveUp ends the run after this many consecutive processes have each lived for less than the constant steady. 0 means never.
 	GiveUp int
 	// Over is called when a process has ended, with the number of consecutive ends in its slot. It returns true if no replacement
 	// is needed. If Over is nil, only failed processes are replaced.
@@ -203,7 +203,7 @@ func (s *Supervisor) over(ctx context.Context, exit procs.Exit, ends int) bool {
 	return s.cfg.Over(ctx, exit, ends)
 }
 
-// one starts a process and waits for its end.
+// one starts a single process and waits for it to end.
 func (s *Supervisor) one(slot int) (procs.Exit, error) {
 	handle, p, err := s.start(slot)
 	if err != nil || handle == nil {

@@ -103,13 +103,13 @@ func SumOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	return folding[IN, N]{"sum", value, 0, func(a, b N) N { return a + b }}
 }
 
-// MinOf keeps the smallest of the numbers that value extracts.
+// MinOf keeps the smallest of the numbers that a function extracts from the values.
 func MinOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	_, highest := bounds[N]()
 	return folding[IN, N]{"min", value, highest, func(a, b N) N { return min(a, b) }}
 }
 
-// MaxOf keeps the largest of the numbers that value extracts.
+// MaxOf keeps the largest of the numbers that a function extracts from the values.
 func MaxOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	lowest, _ := bounds[N]()
 	return folding[IN, N]{"max", value, lowest, func(a, b N) N { return max(a, b) }}
@@ -136,7 +136,7 @@ func AverageOf[M meanLike, IN any, N Number](value func(IN) N) Function[IN, M, f
 	return average[IN, N, M]{value}
 }
 
-// Kind returns the name of a built-in function for a window's definition, or own if fn is not built in.
+// Kind returns the name of a built-in function for a window's definition, or the given fallback name if fn is not built in.
 func Kind(fn any, own string) string {
 	if builtIn, ok := fn.(interface{ kind() string }); ok {
 		return builtIn.kind()
@@ -144,8 +144,8 @@ func Kind(fn any, own string) string {
 	return own
 }
 
-// Commutes reports whether fn is a built-in function whose accumulator is a number that does not depend on the order of the values. A sum of
-// floats does, through rounding.
+// Commutes reports whether fn is a built-in function whose accumulator is a number that does not depend on the order of the values.
+// A sum of floats does depend on the order, because of rounding.
 func Commutes[IN, ACC, OUT any](fn Function[IN, ACC, OUT]) bool {
 	switch Kind(fn, "") {
 	case "count", "min", "max":

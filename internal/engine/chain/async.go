@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// Async adds an operator that has up to capacity calls under way at once, and emits their results in the order of its input (rule
-// K18). The operator starts a chain, so it gets whole runs of values even after an operator that emits them one by one.
+// Async adds an operator that runs several calls at once, up to the given capacity, and emits their results in the order of its
+// input (rule K18). The operator starts a chain, so it gets whole runs of values even after an operator that emits them one by one.
 func Async[IN, OUT any](s Input[IN], uid string, capacity int, call func(context.Context, IN) (OUT, error)) *Stream[OUT] {
 	g := s.DataStream().Graph
 	n := g.Add(&Node{UID: uid, Name: "MapAsync: " + uid, StartsChain: true, Opaque: true})
@@ -35,7 +35,7 @@ func Async[IN, OUT any](s Input[IN], uid string, capacity int, call func(context
 	return out
 }
 
-// asyncCall is the call for one value. done is nil unless the call has been started and its result has not been taken.
+// asyncCall is the call for one value. The channel done is nil unless the call has been started and its result has not been taken.
 type asyncCall[IN, OUT any] struct {
 	value  IN
 	result OUT

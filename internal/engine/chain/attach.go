@@ -84,7 +84,7 @@ func ArrivedKeys[T any](rt *slot.Runtime) *Keying[Arrived[T]] {
 	return nil
 }
 
-// Add registers an operator. planned is the operator with which its function has declared its states.
+// Add registers an operator. The parameter planned is the operator with which its function has declared its states.
 func (a *Attachment) Add(n *Node, planned *Operator, types *holdfastv1.Elsewhere) {
 	a.Nodes = append(a.Nodes, n)
 	a.Operators = append(a.Operators, &holdfastv1.AttachedOperator{

@@ -9,7 +9,7 @@ import (
 )
 
 // NoticeClockStamp warns the user if the output of a processing-time timer can reach an operator that uses event time. The timer's
-// time, at, becomes the event time of that output.
+// time becomes the event time of that output.
 func (t *Timing) NoticeClockStamp(at int64) {
 	const kind = "clock-as-event-time"
 	op := t.Op

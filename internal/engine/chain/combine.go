@@ -12,7 +12,8 @@ import (
 type Combiner[T any] interface {
 	// Slice returns the slice of time for a timestamp. If ok is false, the value is sent by itself.
 	Slice(timestamp int64) (slice int64, ok bool)
-	// Accumulate appends the accumulator old, with v added, to dst. old is nil for the first value, and may share memory with dst.
+	// Accumulate adds v to the old accumulator, and appends the result to dst. The old accumulator is nil for the first value, and
+	// may share memory with dst.
 	Accumulate(dst, old []byte, v T) ([]byte, error)
 }
 

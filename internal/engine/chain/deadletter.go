@@ -46,11 +46,11 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 	return l, nil
 }
 
-// has reports whether the chain has a sink for an operator's own action or, if owner is empty, for the job's action.
+// has reports whether the chain has a sink for an operator's own action or, if the parameter owner is empty, for the job's action.
 func (l deadLetters) has(owner string) bool { return l[letterRoute{owner: owner}] != nil }
 
-// put writes a dead letter. If the value failed in another subtask than its source's, put reads the source's record again. If that
-// record is gone, it writes the failed value instead.
+// put writes a dead letter. If the value failed in a subtask other than the one that read it, put reads the source's record again.
+// If that record is gone, it writes the failed value instead.
 func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job, fanOut string) error {
 	r, original := failed.Record, !failed.Moved()
 	if !original {

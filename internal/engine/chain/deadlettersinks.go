@@ -19,7 +19,8 @@ type deadLetterSource interface {
 
 // letterRoute names where a dead letter goes.
 type letterRoute struct {
-	// owner is the operator that has the action, or empty for the job's action. source is the uid of the record's source.
+	// The field owner is the operator that has the action, or empty for the job's action. The field source is the uid of the
+	// record's source.
 	owner, source string
 }
 
@@ -53,8 +54,8 @@ func (g *Graph) AddDeadLetters() error {
 	return nil
 }
 
-// mayRunIn reports whether any code of operator n, even just its key selector, may run in the chain that begins with head. longest
-// maps each operator to the head of the longest chain that can contain it.
+// mayRunIn reports whether any code of operator n, even just its key selector, may run in the chain that begins with the given
+// head. The parameter longest maps each operator to the head of the longest chain that can contain it.
 func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
 	before := map[string]bool{}
 	n.AddBefore(before)
@@ -62,7 +63,7 @@ func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
 		slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.keyed() && longest[in.From] == longest[head] }))
 }
 
-// addLetterSinks adds the sinks of one action to a chain, if that action writes dead letters. Their uids begin with name.
+// addLetterSinks adds the sinks of one action to a chain, if that action writes dead letters. Their uids begin with the given name.
 func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) error {
 	if !a.writesLetters() {
 		return nil

@@ -22,7 +22,7 @@ type Output[T any] struct {
 	side bool
 }
 
-// opener builds an operator and the operators after it, once for each attempt. direct is set if a stage comes before it.
+// opener builds an operator and the operators after it, once for each attempt. The flag direct is set if a stage comes before it.
 type opener[T any] func(b *Builder, direct bool) (func(T) error, error)
 
 // consumer is an operator's input that consumes an output. The node decides whether both are in the same chain.
@@ -45,10 +45,11 @@ type Edge struct {
 	KeyType string
 	// Table is set if the edge carries the table of a join.
 	Table bool
-	// side is set if the edge carries a side output. provisional is set if its values can be provisional, and stamped if an
-	// operator at or after its end needs their stamps.
+	// The flag side is set if the edge carries a side output. The flag provisional is set if its values can be provisional. The
+	// flag stamped is set if an operator at or after the edge's end needs their stamps.
 	side, provisional, stamped bool
-	// Receive builds the function that takes the edge's records from other subtasks. check reports whether their type can be sent.
+	// Receive builds the function that takes the edge's records from other subtasks. The function check reports whether their type
+	// can be sent.
 	Receive func(b *Builder) (func(value []byte) error, error)
 	check   func() error
 	// Show decodes a value for error messages.
@@ -108,8 +109,8 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 	}
 }
 
-// OpenOnce wraps open so that an operator with several inputs is built once for each attempt. Inputs from the same chain may come
-// before or after a stage, so the operator is always called after one.
+// OpenOnce wraps the function open so that an operator with several inputs is built once for each attempt. Inputs from the same
+// chain may come before or after a stage, so the operator is always called as if it came after a stage.
 func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	type opened struct{ call, collect func(T) error }
 	key := new(opened)
@@ -137,8 +138,8 @@ func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	}
 }
 
-// Connect builds the downstream operators, and returns the function that passes a value to all of them. direct is set if the
-// output comes after a stage.
+// Connect builds the downstream operators, and returns the function that passes a value to all of them. The flag direct is set if
+// the output comes after a stage.
 func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 	var outs []func(T) error
 	var chained []*Node

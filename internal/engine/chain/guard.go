@@ -28,8 +28,8 @@ type Guard struct {
 
 	// failed has the run's failed records. Some of them have failed during collection, before their turn.
 	failed map[int]*slot.RecordError
-	// marks[:depth] record where the open units began, and the remaining marks are kept for reuse. undo holds the functions that
-	// revert changes to operator state.
+	// marks[:depth] record where the open units began, and the remaining marks are kept for reuse. The field undo holds the
+	// functions that revert changes to operator state.
 	marks []*Mark
 	depth int
 	undo  []func()
@@ -212,8 +212,8 @@ func (g *Guard) Begin() {
 	g.task.Runtime.Begin()
 }
 
-// Unit runs a unit until it succeeds, or until it is undone and set aside, in which case Unit returns the failure. again, if not
-// nil, is called before each retry.
+// Unit runs a unit until it succeeds, or until it is undone and set aside, in which case Unit returns the failure. The function
+// again, if not nil, is called before each retry.
 func (g *Guard) Unit(once Try, again func()) (*slot.RecordError, error) {
 	m := g.Mark()
 	failed, err := g.Retrying(once, func() {
@@ -265,7 +265,8 @@ func (g *Guard) UndoTo(m *Mark) {
 // retryLogEvery bounds how often retries are logged.
 const retryLogEvery = 10 * time.Second
 
-// Retrying calls once until it succeeds or fails in a way that is not retried. It calls undo before each pause.
+// Retrying calls the function once repeatedly, until it succeeds or fails in a way that is not retried. It calls the function undo
+// before each pause.
 func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
 	var pause time.Duration
 	var began time.Time

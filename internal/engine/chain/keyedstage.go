@@ -18,8 +18,8 @@ type keyedStage[IN any] struct {
 
 	values  []IN
 	records []int
-	// keys holds the concatenated keys of the values, and ends holds the offset at which each key ends. In a co-partitioned job,
-	// groups holds their key groups.
+	// The field keys holds the concatenated keys of the values, and the field ends holds the offset at which each key ends. In a
+	// co-partitioned job, the field groups holds their key groups.
 	keys    []byte
 	ends    []int
 	groups  []uint32
@@ -33,8 +33,8 @@ type keyedStage[IN any] struct {
 // warmValues is the number of values whose entries are loaded into the CPU cache at a time.
 const warmValues = 64
 
-// WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order; each
-// value has width entries.
+// WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order; the
+// parameter width is the number of entries per value.
 func WarmAhead(entries []workingcopy.Entry, i, width int) uint32 {
 	if i%warmValues != 0 {
 		return 0
@@ -145,7 +145,7 @@ func (k *keyedStage[IN]) skip(record int) {
 
 func (k *keyedStage[IN]) rewind(record int) { k.next, _ = slices.BinarySearch(k.records, record) }
 
-// process runs the second step for the records from index n up to, but not including, to.
+// process runs the second step for the records in the index range [n, to).
 func (k *keyedStage[IN]) process(n, to int) (int, error) {
 	if k.Batch != nil && k.task.Guard == nil {
 		return to, k.processBatch()

@@ -8,8 +8,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CountLate counts the current record as late, and reports the first late record to the user. to names the side output that gets
-// the record, or is empty if the record is dropped.
+// CountLate counts the current record as late, and reports the first late record to the user. The parameter to names the side
+// output that gets the record, or is empty if the record is dropped.
 func (op *Operator) CountLate(to string) {
 	count, fate := countLate, "It is left out"
 	if to != "" {

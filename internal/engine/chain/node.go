@@ -35,7 +35,7 @@ type Node struct {
 	Ends bool
 	// Leads is set if the operator has the parallelism of the next operator.
 	Leads bool
-	// StartsChain forces the operator to start a chain, and endsChain forces the next operators to.
+	// StartsChain forces the operator to start a chain, and endsChain forces the next operators to start one.
 	StartsChain, endsChain bool
 
 	// Single is set if the operator emits at most one value for each input value.

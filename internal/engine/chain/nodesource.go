@@ -40,8 +40,8 @@ const UnreadableMark = 0xff
 type NodeSource struct {
 	node *Node
 	row  reflect.Type
-	// listed is set if each value arrives in a list together with its headers. rows is set if the node decodes the values into
-	// rows.
+	// The flag listed is set if each value arrives in a list together with its headers. The flag rows is set if the node decodes
+	// the values into rows.
 	listed, rows bool
 	// assign deserializes a record and calls the source's timestamp assigner.
 	assign func(source.Record) (int64, error)

@@ -36,7 +36,7 @@ type Operator struct {
 	// sides are the side outputs that the function has opened, and sideError is the failure of an operator after one of them.
 	sides     []sideOutput
 	sideError error
-	// Timed is set if the function has asked for its TimerService, and Fires if the function has OnTimer.
+	// Timed is set if the function has asked for its TimerService, and Fires is set if the function has OnTimer.
 	Timed, Fires bool
 	// Time is nil before the first record.
 	Time *Timing
@@ -44,7 +44,7 @@ type Operator struct {
 	Waiting Waiting
 	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
 	BuiltIn, WaitsForTable bool
-	// Task is nil while the job is planned. counts is the index of the operator's first count among the task's counts.
+	// Task is nil while the job is planned. The field counts is the index of the operator's first count among the task's counts.
 	Task   *Task
 	Node   *Node
 	counts int

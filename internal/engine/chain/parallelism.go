@@ -12,7 +12,7 @@ import (
 // MaxParallelism is the highest parallelism that nodes accept, as in Flink.
 const MaxParallelism = 1 << 15
 
-// CheckRange returns an error unless n is from least to most. The parameter what names the number in the message.
+// CheckRange returns an error unless n is within the given bounds, inclusive. The parameter what names the number in the message.
 func CheckRange(what string, n, least, most int) error {
 	switch {
 	case n < least:
@@ -66,7 +66,7 @@ func (g *Graph) parallelismBehind(n *Node) int {
 	return g.Parallelism
 }
 
-// SetNumber checks the parallelism or the max parallelism of an operator, and calls set to store it.
+// SetNumber checks the parallelism or the max parallelism of an operator, and calls the function set to store it.
 func (g *Graph) SetNumber(n *Node, what string, value int, set func(*Node)) {
 	if n == nil {
 		g.Problem(errors.New("the " + what + " applies to one operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or after the next function"))
@@ -107,8 +107,8 @@ func (g *Graph) checkCrossing() error {
 	return errors.Join(errs...)
 }
 
-// heads maps each operator to the first operator of its chain. apart reports whether an operator with keyed input has several
-// subtasks, and therefore starts a chain.
+// heads maps each operator to the first operator of its chain. The function apart reports whether an operator with keyed input has
+// several subtasks, and therefore starts a chain.
 func (g *Graph) heads(apart func(*Node) bool) map[*Node]*Node {
 	heads := map[*Node]*Node{}
 	for _, n := range g.Nodes {

@@ -17,16 +17,17 @@ type Placement struct {
 	// several topics, or if the producers use a custom partitioner.
 	hashes     []source.KeyHash
 	partitions uint32
-	// by is the hash function that the producers use, once that is certain. Until then, the following fields collect evidence.
+	// The field by is the hash function that the producers use, once that is certain. Until then, the following fields collect
+	// evidence.
 	by *source.KeyHash
-	// chance is the probability that a custom partitioner would put all keys in seen into the same partitions as one of the hashes.
-	// only holds, for each hash, a key whose partition no other hash explains.
+	// The field chance is the probability that a custom partitioner would put all keys seen so far into the same partitions as one
+	// of the hashes. The field only holds, for each hash, a key whose partition no other hash explains.
 	chance float64
 	seen   map[string]bool
 	only   []string
 }
 
-// impossible is a probability that is small enough to ignore.
+// The constant impossible is a probability that is small enough to ignore.
 const impossible = 1e-6
 
 // NewPlacement returns a Placement, or nil if there is nothing to check.

@@ -52,7 +52,7 @@ func (a ErrorAction) WithTimeout(timeout time.Duration) ErrorAction {
 	return a.changeRetry(func(r *retryPolicy) { r.timeout = timeout })
 }
 
-// If limits retries to the errors for which transient returns true.
+// The method If limits retries to the errors for which the function transient returns true.
 func (a ErrorAction) If(transient func(error) bool) ErrorAction {
 	return a.changeRetry(func(r *retryPolicy) { r.applies = transient })
 }
@@ -140,8 +140,8 @@ func (p policies) tolerate(head *Node) bool {
 	return !p.job.fails() && (!p.job.writesLetters() || len(head.deadLetters) > 0) || len(p.own) > 0
 }
 
-// of returns the action for a failure in the code of an operator. owner is the operator's uid if the operator has its own action,
-// and is empty if the job's action applies.
+// The method of returns the action for a failure in the code of an operator. The result owner is the operator's uid if the operator
+// has its own action, and is empty if the job's action applies.
 func (p policies) of(uid string, err error) (a ErrorAction, owner string) {
 	if own, ok := p.own[uid]; ok && own.retry.covers(err) {
 		return own, uid

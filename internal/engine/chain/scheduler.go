@@ -12,6 +12,6 @@ type Scheduler interface {
 	AddTimers(t *Timing)
 	// IsolatesUnits reports whether a result of a window or a pair of a join can now fail on its own.
 	IsolatesUnits() bool
-	// PrepareUnit returns a function that runs code, and everything that it causes after op, as one unit.
+	// PrepareUnit returns a function that runs the given code, and everything that the code causes downstream of op, as one unit.
 	PrepareUnit(op *Operator, record int, code func() error) (Try, error)
 }

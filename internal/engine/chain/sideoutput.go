@@ -54,7 +54,7 @@ func OpenSideOutput[T any](op *Operator, id string) (*SideCollector[T], error) {
 	return c, nil
 }
 
-// sideOutput is a side output that a function has opened. connect builds the operators after it.
+// sideOutput is a side output that a function has opened. Its function connect builds the operators after it.
 type sideOutput struct {
 	id      string
 	connect func(b *Builder, stream any, direct bool, here Place) error

@@ -102,7 +102,7 @@ func (op *Operator) StateError(index int, what string, err error) error {
 	return fmt.Errorf("state %q: %s: %w", op.States[index].GetName(), what, err)
 }
 
-// DeclareOperatorState adds an operator state and returns its restored content. content is called for each snapshot.
+// DeclareOperatorState adds an operator state and returns its restored content. The function content is called for each snapshot.
 func (op *Operator) DeclareOperatorState(d *holdfastv1.OperatorStateDescriptor, content func() []byte) ([]byte, error) {
 	switch {
 	case d.Name == "":

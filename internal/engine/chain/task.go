@@ -13,8 +13,8 @@ import (
 type Task struct {
 	Runtime *slot.Runtime
 	head    func(*slot.Run) (int, error)
-	// Run holds the current records. The first Collected of them have passed the first step, and Record is the index of the one being
-	// processed.
+	// Run holds the current records. Collected counts the records at its start that have passed the first step, and Record is the
+	// index of the one being processed.
 	Run       *slot.Run
 	Collected int
 	Record    int
@@ -28,7 +28,8 @@ type Task struct {
 	Guard *Guard
 	// Scheduler is nil for a Go program.
 	Scheduler Scheduler
-	// whole is set if a stage processes a whole run at once. together is set while that stage is processing several records.
+	// The flag whole is set if a stage processes a whole run at once. The flag together is set while that stage is processing
+	// several records.
 	whole    bool
 	together bool
 	// Firing is the timer that is firing, or nil while a record is processed.
@@ -56,7 +57,7 @@ type stage interface {
 	// slot.Runtime.MayGoOn returns false.
 	process(from, to int) (int, error)
 	reset()
-	// fault finds the record whose key lookUp cannot compute. why is the cause, or nil if there is no such record.
+	// fault finds the record whose key lookUp cannot compute. The result why is the cause, or nil if there is no such record.
 	fault() (record int, operator string, why error)
 	// drop forgets failed records before lookUp, and skip forgets the rest of one record during processing.
 	drop(failed func(record int) bool)

@@ -25,7 +25,8 @@ type Timing struct {
 	feedsEventTime bool
 	// releasers holds one releaser for each input of the function.
 	releasers [2]releaser
-	// found holds the state entries of timers that were looked up but have not fired yet. warm says how many are in the CPU cache.
+	// The field found holds the state entries of timers that were looked up but have not fired yet. The field warm says how many of
+	// them are in the CPU cache.
 	found []workingcopy.Entry
 	warm  int
 	// setAtEnd counts the timers that each key has set since the final watermark.
@@ -43,8 +44,8 @@ var (
 	errNoSecondInput  = errors.New("a stored record waits for a timer on a second keyed input, but the function does not have that input any more")
 )
 
-// keepTime sets up the watermark and the timers of an operator, if its function has asked for them. call handles a timer, and is
-// nil if the function has no OnTimer.
+// keepTime sets up the watermark and the timers of an operator, if its function has asked for them. The function call handles a
+// timer, and is nil if the function has no OnTimer.
 func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {
 	if !op.Timed {
 		return nil
@@ -192,7 +193,7 @@ func (t *Timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
 	return t.runUnit(func() error { return t.runFiring(f) }, func(e *slot.RecordError) *slot.RecordError { return f.Name(op, e) })
 }
 
-// runUnit runs code between two records, as a unit that may fail. name describes the unit in a failure.
+// runUnit runs code between two records, as a unit that may fail. The parameter name describes the unit in a failure.
 func (t *Timing) runUnit(code func() error, name func(*slot.RecordError) *slot.RecordError) error {
 	g := t.Task.Guard
 	if g == nil {

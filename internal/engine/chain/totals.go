@@ -31,7 +31,7 @@ type Counts struct {
 	values    []uint64
 	operators []countedOperator
 	outputs   []*countedOutput
-	// read counts the records that the chain has taken in earlier runs, and Ended those of the current run.
+	// The field read counts the records that the chain has taken in earlier runs, and Ended counts those of the current run.
 	read  uint64
 	Ended int
 	// withdrawals counts the records that are withdrawals.
@@ -49,10 +49,10 @@ type countedOperator struct {
 // countedOutput is one output of an operator.
 type countedOutput struct {
 	from *Node
-	// to lists the operators of the chain that consume this output.
+	// The field to lists the operators of the chain that consume this output.
 	to    []*Node
 	index int
-	// early holds the record index of each value that was emitted in the first step of the run. That step runs ahead of a
+	// The field early holds the record index of each value that was emitted in the first step of the run. That step runs ahead of a
 	// checkpoint's cut, so such a value is counted only when its record is complete.
 	early []int
 }
@@ -89,7 +89,8 @@ func (c *Counts) blamed(uid string) countedOperator {
 	return c.operators[0]
 }
 
-// CountOutput wraps emit so that the values of an output are counted and can be sampled. direct is set if the output comes after a stage.
+// CountOutput wraps emit so that the values of an output are counted and can be sampled. The flag direct is set if the output comes
+// after a stage.
 func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(T) error) func(T) error {
 	c := &t.Counts
 	for _, n := range append([]*Node{from}, to...) {
@@ -151,7 +152,8 @@ func (c *Counts) endRun(failed map[int]*slot.RecordError) {
 	c.read, c.Ended = c.read+uint64(c.Ended), 0
 }
 
-// totals returns the totals of all operators, starting with the head of the chain. failed has the failed records of the current run.
+// totals returns the totals of all operators, starting with the head of the chain. The parameter failed has the failed records of
+// the current run.
 func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.OperatorTotals {
 	all, of := make([]*holdfastv1.OperatorTotals, len(c.operators)), map[*Node]*holdfastv1.OperatorTotals{}
 	for i, o := range c.operators {

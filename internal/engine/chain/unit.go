@@ -20,7 +20,7 @@ func (op *Operator) HasUnits() bool {
 }
 
 // RunUnit runs code for one result of a window or one pair of a join, so that it can fail without the record or timer that caused
-// it. describe is called after a failure. done is false if the unit was set aside.
+// it. The function describe is called after a failure. The result done is false if the unit was set aside.
 func (op *Operator) RunUnit(code func() error, describe func() (unit, where string, l Letter)) (done bool, _ error) {
 	t := op.Task
 	if !op.HasUnits() {

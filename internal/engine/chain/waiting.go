@@ -54,7 +54,7 @@ func (r *WaitingRecord) Label() *slot.Label {
 	return slot.Plain
 }
 
-// Name marks a failure as belonging to this record, and returns the failure. value is what its dead letter shows.
+// Name marks a failure as belonging to this record, and returns the failure. The parameter value is what its dead letter shows.
 func (r *WaitingRecord) Name(op *Operator, key []byte, value any, e *slot.RecordError) *slot.RecordError {
 	return op.nameUnit(e, "value", "a record of "+slot.ShownTime(r.Time)+" that had waited for a timer", key, r.Time, Letter{"value": value})
 }

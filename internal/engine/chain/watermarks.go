@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Never, as a quiet time, keeps the clock from ever advancing the watermark of a source.
+// Never is a value for the quiet time of a source. It keeps the clock from ever advancing the source's watermark.
 const Never time.Duration = math.MaxInt64
 
 // Watermarks say how a source derives its watermark. Durations of 0 mean the defaults, except for OutOfOrderness.

@@ -54,7 +54,7 @@ type reader struct {
 	endless  bool
 	restored map[string]place
 	splits   []split
-	// state has the encoded place of each split, and last is the split that was read last.
+	// The field state has the encoded place of each split, and the field last is the split that was read last.
 	state [][]byte
 	last  int
 

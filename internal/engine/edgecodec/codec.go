@@ -16,7 +16,8 @@ type Codec[T any] struct {
 	Encode func(dst []byte, v T) ([]byte, error)
 	// Decode decodes a value. The result shares no memory with b.
 	Decode func(b []byte) (T, error)
-	// first decodes the first value in b and returns the remaining bytes. It is nil if the encoding is not self-delimiting.
+	// The function first decodes the first value in b and returns the remaining bytes. It is nil if the encoding is not
+	// self-delimiting.
 	first func(b []byte) (T, []byte, error)
 }
 

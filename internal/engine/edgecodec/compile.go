@@ -14,7 +14,7 @@ import (
 type coder struct {
 	write func(w *writer, v reflect.Value)
 	read  func(r *reader, v reflect.Value)
-	// takes is set if every encoded value has at least one byte.
+	// The flag takes is set if every encoded value has at least one byte.
 	takes bool
 	// fields is not nil for a struct that is written field by field.
 	fields []field

@@ -26,7 +26,8 @@ type Sinks struct {
 type attemptOutput struct {
 	sent, kept uint64
 	records    []put
-	// cuts holds the number of records received before each BarrierPassed. done is that number for the newest completed checkpoint.
+	// cuts holds the number of records received before each BarrierPassed. The field done is that number for the newest completed
+	// checkpoint.
 	cuts map[uint64]int
 	done int
 	// published holds the published records by sink.

@@ -272,8 +272,8 @@ func (s *Stream) Next() *holdfastv1.OperatorMessage {
 	}
 }
 
-// Poll waits at most d for the client's next message, and skips heartbeats. left is true if the client has closed the stream and no
-// messages remain.
+// Poll waits at most d for the client's next message, and skips heartbeats. The result left is true if the client has closed the
+// stream and no messages remain.
 func (s *Stream) Poll(d time.Duration) (m *holdfastv1.OperatorMessage, left bool) {
 	select {
 	case m, ok := <-s.up:

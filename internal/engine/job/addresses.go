@@ -17,7 +17,7 @@ import (
 
 // guess is the address that a program tries if it names no node.
 type guess struct {
-	// where is empty if the program named its nodes.
+	// The field where is empty if the program named its nodes.
 	where, advice string
 }
 

@@ -78,11 +78,12 @@ type generations struct {
 	a         *Attached
 	addresses *slot.Addresses
 	asked     int
-	// known holds every generation that this program has served. running counts the generations that it is still serving.
+	// The field known holds every generation that this program has served. The field running counts the generations that it is
+	// still serving.
 	known   map[string]bool
 	running int
 	ended   chan error
-	// over is set once a generation has ended by itself. Its result is stored with it.
+	// The flag over is set once a generation has ended by itself. Its result is stored with it.
 	over   bool
 	result error
 	logged string

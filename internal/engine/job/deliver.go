@@ -66,7 +66,7 @@ func (e *Environment) deliverFrom(ctx context.Context, address, job string, n *c
 	}
 }
 
-// leaveIfSilent calls leave when a node stops answering. A stream for committed output has no heartbeats of its own.
+// leaveIfSilent calls the function leave when a node stops answering. A stream for committed output has no heartbeats of its own.
 func leaveIfSilent(ctx context.Context, conn *grpc.ClientConn, leave func()) {
 	for {
 		select {

@@ -10,7 +10,7 @@ import (
 
 const (
 	// steadyAfter is how long a program must run its job before it counts as ready. A deployment then stops the previous program,
-	// which needs time to complete a checkpoint first.
+	// so the new one needs time to complete a checkpoint first.
 	steadyAfter = 10 * time.Second
 	// healedAfter is how long a program is not ready after a failed attempt, unless a new attempt runs steadily. It exceeds the
 	// longest usual pause before a restart.

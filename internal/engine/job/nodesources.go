@@ -64,7 +64,7 @@ func (a assignerSteps) answer(c *simplev1.Call) *simplev1.Answer {
 	return &simplev1.Answer{Id: c.GetId(), Outputs: []*simplev1.Output{out}}
 }
 
-// runWithSources runs the program's slots. If the job has node-side sources, it has a node run them at the same time.
+// runWithSources runs the program's slots. If the job has node-side sources, it asks a node to run them at the same time.
 func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSpec, r *reporter, submitted *holdfastv1.SubmitResponse) error {
 	plan, assigners := e.planOfSources(submitted)
 	streams := int(submitted.GetStreams())

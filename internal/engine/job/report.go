@@ -31,18 +31,19 @@ type reporter struct {
 	addresses *slot.Addresses
 	jobID     string
 	reported  map[string]bool
-	// busy counts the slots that have work. publishes is set if the nodes publish output of the job, or if the job passes records
-	// through a topic.
+	// The field busy counts the slots that have work. The flag publishes is set if the nodes publish output of the job, or if the
+	// job passes records through a topic.
 	busy      *atomic.Int32
 	publishes bool
 	// looksAtSizes is shared with the slots, because the value that became too large may have been in another process.
 	looksAtSizes *atomic.Bool
-	// boundedFiles is set if this process reads files to an end, and quiet if another reporter logs the problems of the job.
+	// boundedFiles is set if this process reads files to an end, and quiet is set if another reporter logs the problems of the job.
 	boundedFiles, quiet bool
 	end                 endWatch
 }
 
-// beside reports the job's problems while work runs. It stops work if a bounded job cannot finish until a person intervenes.
+// The method beside reports the job's problems while the function work runs. It stops that function if a bounded job cannot finish
+// until a person intervenes.
 func (r *reporter) beside(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

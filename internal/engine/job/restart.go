@@ -64,14 +64,14 @@ func NoRestart() *holdfastv1.RestartStrategy {
 	return &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_None{None: &holdfastv1.NoRestart{}}}
 }
 
-// FixedDelay returns the strategy that restarts at most attempts times, each time after delay.
+// FixedDelay returns the strategy that restarts at most the given number of times, each time after the given delay.
 func FixedDelay(attempts uint32, delay time.Duration) *holdfastv1.RestartStrategy {
 	return &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_FixedDelay{FixedDelay: &holdfastv1.FixedDelay{
 		Attempts: attempts, DelayMs: milliseconds(delay),
 	}}}
 }
 
-// FailureRate returns the strategy that restarts after delay until one interval has more than maxFailures failures.
+// FailureRate returns the strategy that restarts after the given delay, until one interval has more than maxFailures failures.
 func FailureRate(maxFailures uint32, interval, delay time.Duration) *holdfastv1.RestartStrategy {
 	return &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_FailureRate{FailureRate: &holdfastv1.FailureRate{
 		MaxFailuresPerInterval: maxFailures, FailureRateIntervalMs: milliseconds(interval), DelayMs: milliseconds(delay),

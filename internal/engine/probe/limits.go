@@ -44,7 +44,7 @@ func validBounds(bounds []float64) bool {
 // Finite reports whether v is neither infinite nor NaN.
 func Finite(v float64) bool { return math.Abs(v) <= math.MaxFloat64 }
 
-// Cut returns text as valid UTF-8 of at most limit bytes. A text that was too long ends in "...".
+// Cut returns text as valid UTF-8 that is no longer than the given limit in bytes. A text that was too long ends in "...".
 func Cut(text string, limit int) string {
 	if len(text) > limit {
 		text = text[:limit-len("...")] + "..."

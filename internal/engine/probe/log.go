@@ -42,7 +42,8 @@ func (l *Log) Take() (lines []*holdfastv1.LogLine) {
 	return lines
 }
 
-// Tee returns a logger that writes to the logger to, and also keeps a copy of each line at level INFO or above that to accepts.
+// Tee returns a logger that writes to the given logger, and also keeps a copy of each line at level INFO or above that the given
+// logger accepts.
 func (l *Log) Tee(to *slog.Logger) *slog.Logger { return slog.New(tee{Handler: to.Handler(), log: l}) }
 
 type tee struct {

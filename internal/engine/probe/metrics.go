@@ -29,8 +29,8 @@ type Registry struct {
 	truncated  bool
 }
 
-// register returns the metric with a name, and calls create if it does not exist yet. A metric beyond the limits works, but is not
-// reported.
+// register returns the metric with a name, and calls the function create if it does not exist yet. A metric beyond the limits
+// works, but is not reported.
 func register[M any](r *Registry, all *map[Name]*M, n Name, create func() *M) *M {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -38,7 +38,7 @@ func NewSamples() *Samples { return &Samples{taps: map[string]*Tap{}, quotas: ma
 
 // Tap samples what one operator emits.
 type Tap struct {
-	// wanted is the number of records still to be sampled. Changes to wanted and until require samples.mu.
+	// wanted is the number of records still to be sampled. Changes to the fields wanted and until require samples.mu.
 	wanted  atomic.Uint32
 	until   time.Time
 	samples *Samples

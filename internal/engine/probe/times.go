@@ -15,7 +15,7 @@ const (
 // busyTime turns the total time of a function into its share of the last seconds.
 type busyTime struct {
 	total time.Duration
-	// The current window began at the time since. before is the total at that moment.
+	// The field since is when the current window began. The field before is the total at that moment.
 	since  time.Time
 	before time.Duration
 	// msPerSecond is the share in the last window.
@@ -37,8 +37,8 @@ var sampler = struct {
 	running  bool
 }{attempts: map[*Attempt]func() string{}}
 
-// StartSampling measures the time of the operators with these uids, until StopSampling. Another goroutine calls current, which
-// returns the uid of the operator that is running, or "".
+// StartSampling measures the time of the operators with these uids, until StopSampling. Another goroutine calls the function
+// current, which returns the uid of the operator that is running, or "".
 func (a *Attempt) StartSampling(uids []string, current func() string) {
 	a.mu.Lock()
 	for _, uid := range uids {

@@ -24,8 +24,8 @@ type Wait struct {
 
 const defaultMaxIdleLag = 5 * time.Minute
 
-// Final adds an operator that passes each value on once, when it can no longer be withdrawn (rule U5). codec returns the codec in which
-// it stores provisional values.
+// Final adds an operator that passes each value on once, when it can no longer be withdrawn (rule U5). The function codec returns
+// the codec in which it stores provisional values.
 func Final[T any](s *chain.Stream[T], uid string, wait Wait, codec func(*chain.Operator) (statecodec.Codec[T], error)) *chain.Stream[T] {
 	if wait.Longest < 0 || wait.Longest%time.Millisecond != 0 {
 		s.Graph.Problem(fmt.Errorf("the longest wait of operator %q must be whole milliseconds and not negative, got %s", uid, wait.Longest))

@@ -30,10 +30,11 @@ type index struct {
 	latest int64
 	// purgeAt is the number of origins at which the index forgets the origins that are final.
 	purgeAt int
-	// bytes holds the approximate size in state of the inputs with each timestamp, and used is the sum.
+	// The field bytes holds the approximate size in state of the inputs with each timestamp. The field used is the sum of those
+	// sizes.
 	bytes map[int64]int
 	used  int
-	// freedThrough is the time up to which final inputs have been taken out of bytes.
+	// freedThrough is the time up to which the sizes of final inputs have been removed from the field bytes.
 	freedThrough int64
 }
 

@@ -104,11 +104,11 @@ type Admission struct {
 	Replaced []Input
 
 	input Input
-	// first is the input with the number 0 of the same version, if the value is not itself that first input.
+	// The field first is the input with the number 0 of the same version, unless the value is itself that input.
 	first *Input
 }
 
-// Admit decides from its label how to treat the current value. The value is final once data time has reached at.
+// Admit decides from its label how to treat the current value. The value is final once data time has reached the given time.
 func (p *Inputs) Admit(at int64) (a Admission, err error) {
 	label := p.op.Task.Label()
 	s := label.GetStamp()
@@ -198,7 +198,7 @@ func (p *Inputs) keysBetween(from, to int64) ([]string, error) {
 	return e.MapRange(string(first.key()), string(last.key())), nil
 }
 
-// get returns the stored input that has the same time, origin and number as in, or nil.
+// get returns the stored input that has the same time, origin and number as the given input, or nil.
 func (p *Inputs) get(in Input) (*Input, error) {
 	if err := p.index.load(); err != nil {
 		return nil, err
@@ -234,7 +234,7 @@ func (p *Inputs) read(keys []string) ([]Input, error) {
 	return inputs, nil
 }
 
-// takeOrigin removes and returns all inputs of an origin, starting with first.
+// takeOrigin removes and returns all inputs of an origin, starting with the given first input.
 func (p *Inputs) takeOrigin(first *Input) ([]Input, error) {
 	inputs := []Input{*first}
 	for number := uint32(1); number < first.count; number++ {

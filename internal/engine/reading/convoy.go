@@ -28,7 +28,8 @@ type convoyMember struct {
 	// time is the timestamp of the reader's newest record, or 0 if the reader has no backlog.
 	time    int64
 	records int
-	// While this reader is ahead, it waits until the reader follows has read a total of due records.
+	// While this reader is ahead, it waits for the reader in the field follows. The field due is the total number of records that
+	// the other reader must have read before this one continues.
 	follows *convoyMember
 	due     int
 	wake    chan struct{}
@@ -64,8 +65,8 @@ func (m *convoyMember) moveTo(ms int64) {
 	}
 }
 
-// wait blocks until a batch may be processed. first and last are the timestamps of its first and last record, or 0 if the reader
-// has no backlog.
+// wait blocks until a batch may be processed. The parameters first and last are the timestamps of its first and last record, or 0
+// if the reader has no backlog.
 func (m *convoyMember) wait(ctx context.Context, records int, first, last int64) {
 	c := m.convoy
 	c.mu.Lock()
@@ -99,7 +100,7 @@ func (m *convoyMember) wait(ctx context.Context, records int, first, last int64)
 	m.due = min(m.due, slowest.records)
 }
 
-// slowestBefore returns the source's other reader that is furthest behind, if that reader has not reached the time ms yet. The
+// slowestBefore returns the source's other reader that is furthest behind, if that reader has not reached the given time yet. The
 // caller holds the lock.
 func (m *convoyMember) slowestBefore(ms int64) (slowest *convoyMember) {
 	for _, o := range m.convoy.members {

@@ -34,7 +34,7 @@ type Originals struct {
 	batch  source.Batch
 }
 
-// Find returns a record, which is valid until the next call. found is false if the source no longer has it.
+// Find returns a record, which is valid until the next call. The result found is false if the source no longer has it.
 func (o *Originals) Find(ctx context.Context, src source.Source, at Address, log *slog.Logger) (r source.Record, found bool, err error) {
 	if _, stateful := src.(source.Stateful); stateful {
 		return r, false, nil // an offset is not enough to find its record

@@ -59,7 +59,8 @@ type Reader struct {
 	// ends are the positions after the last step, and notices are those that no step has reported yet.
 	ends    []source.Position
 	notices []*holdfastv1.Notice
-	// topics holds the topic of each split that the connector has been given. splits is their number, for other goroutines to read.
+	// topics holds the topic of each split that the connector has been given. The field splits is the number of those splits, for
+	// other goroutines to read.
 	topics []string
 	splits atomic.Int32
 

@@ -36,12 +36,12 @@ type windowAccumulators struct {
 	waiting []newValue
 	keys    []openKey
 	byEntry map[workingcopy.Entry]int
-	// called lists the waiting values that the current call sends, and made holds the program's answer.
+	// The field called lists the waiting values that the current call sends, and the field made holds the program's answer.
 	called  []int
 	made    [][]byte
 	scratch []byte
-	// current holds the accumulators of a key without waiting values. copied holds the accumulators of keys with waiting values, as
-	// they were read from state.
+	// The field current holds the accumulators of a key without waiting values. The field copied holds the accumulators of keys
+	// with waiting values, as they were read from state.
 	current storedAccumulators
 	copied  []byte
 }
@@ -52,7 +52,7 @@ type newValue struct {
 	key int
 	// number is its position among the values of its slice.
 	number uint64
-	// from and to are the starts of the first and the last window that contain the value.
+	// The fields from and to are the starts of the first and the last window that contain the value.
 	from, to int64
 	// dropped is set once all windows of the value have emitted their results.
 	dropped bool
@@ -62,8 +62,8 @@ type newValue struct {
 type openKey struct {
 	entries []workingcopy.Entry
 	storedAccumulators
-	// first and last are the indexes of the key's first and last waiting value, not counting dropped values. first is -1 if there
-	// is none.
+	// The fields first and last are the indexes of the key's first and last waiting value, not counting dropped values. The field
+	// first is -1 if there is none.
 	first, last int
 	// dropped is the position before which its windows have been dropped.
 	dropped int64
@@ -149,7 +149,7 @@ func (w *windowAccumulators) currentKey() (int, error) {
 }
 
 // read reads the accumulators of the current key. A key that has open windows but no accumulators is marked as storing its values.
-// Unless copied is set, the accumulators are valid only until the working copy changes.
+// Unless the flag copied is set, the accumulators are valid only until the working copy changes.
 func (w *windowAccumulators) read(into *storedAccumulators, copied bool) error {
 	op := w.stored.Op
 	e, err := op.Entry(w.index)
@@ -250,7 +250,8 @@ func (w *windowAccumulators) eachWaiting(k *openKey, visit func(*newValue)) {
 	}
 }
 
-// Drop also deletes the accumulators of the windows that begin before to: none of them can give another result.
+// Drop also deletes the accumulators of the windows that begin before the given position, because none of them can give another
+// result.
 func (w *windowAccumulators) Drop(from, to int64) error {
 	s, k, err := w.state()
 	if err != nil {
@@ -333,7 +334,7 @@ func (w *windowAccumulators) Flush() error {
 	return w.storeValues()
 }
 
-// beginCall builds a call for a range of keys that starts at index first, and returns the end of that range.
+// beginCall builds a call for a range of keys that starts at the given index, and returns the end of that range.
 func (w *windowAccumulators) beginCall(first int) (end int) {
 	b := w.begin(true)
 	for end = first; end < len(w.keys) && len(b.States[0].Data)+len(b.Keys.Lengths)*window.NumberBytes < stateBytes; end++ {

@@ -50,8 +50,8 @@ type Place struct {
 // Instance is a function in one attempt. Its methods return a *chain.Failure if the program's code has failed. Any other error
 // ends the attempt.
 type Instance interface {
-	// Process calls the function with a batch, and reports its effects to the parameter to. Errors from those methods are returned
-	// unchanged.
+	// Process calls the function with a batch, and reports its effects to the given Effects. Errors from the methods of Effects are
+	// returned unchanged.
 	Process(b *Batch, to Effects) error
 	// Snapshot returns the content of each operator state.
 	Snapshot(checkpoint uint64) ([][]byte, error)
@@ -96,8 +96,8 @@ type Batch struct {
 // Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps
 // are well formed.
 type Effects interface {
-	// Read returns an entry of a map that was omitted from the batch, or nil. If mapKey is nil or whole is set, it returns the
-	// whole list or map instead. It is called before all other methods.
+	// Read returns an entry of a map that was omitted from the batch, or nil. If mapKey is nil or the flag whole is set, it returns
+	// the whole list or map instead. It is called before all other methods.
 	Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error)
 	// Set replaces the state of a key; nil clears it.
 	Set(state, key int, value []byte) error
@@ -108,7 +108,7 @@ type Effects interface {
 	SetTimer(key int, processing bool, time int64, name []byte, set bool) error
 	// Postpone returns a row that the function has skipped, so that it waits. It is called after the call's timers have been set.
 	Postpone(row int) error
-	// Emit emits a row with a timestamp. cause is the index of the batch's row that led to it.
+	// Emit emits a row with a timestamp. The parameter cause is the index of the batch's row that led to it.
 	Emit(output uint32, cause int, r Row, time int64) error
 }
 

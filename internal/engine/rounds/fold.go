@@ -53,7 +53,7 @@ func (f *remoteFold) Accumulate(dst, old []byte, r Row, place int64) ([]byte, er
 	return append(dst, old...), nil
 }
 
-// SetAside has the program add a provisional value on trial, so that a value which cannot be added fails as a record.
+// SetAside asks the program to add a provisional value on trial, so that a value which cannot be added fails as a record.
 func (f *remoteFold) SetAside(r Row) ([]byte, error) {
 	f.waiting = append(f.waiting, waitingValue{entries: f.stored.Op.Current, value: r.Value, time: f.task.Timestamp(), cause: f.task.Record, trial: true})
 	return r.Value, nil
@@ -175,7 +175,8 @@ func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	return found
 }
 
-// lastOf splits a list of accumulators into its last element and the elements before it. last is nil if the list is empty.
+// lastOf splits a list of accumulators into its last element and the elements before it. The last element is nil if the list is
+// empty.
 func lastOf(list []byte) (before, last []byte) {
 	for rest := list; len(rest) > 0; {
 		e, after, err := statevalue.NextElement(rest, false)
@@ -209,7 +210,7 @@ func (f *remoteFold) put(list, acc []byte) {
 	f.more = append(f.more, More{Has: HasRight, Right: acc})
 }
 
-// call calls the program, and stores the accumulator that it returns for each row in made.
+// call calls the program, and stores the accumulator that it returns for each row in the field made.
 func (f *remoteFold) call() error {
 	for i := range f.more {
 		f.batch.Rows[i].More = &f.more[i]

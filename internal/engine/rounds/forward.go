@@ -46,7 +46,7 @@ func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) f
 	}
 }
 
-// assigning wraps take so that the program is asked for the timestamps of a run before its first record.
+// assigning wraps the function take so that the program is asked for the timestamps of a run before its first record.
 func assigning(op *chain.Operator, fn *Function, read func(*slot.Run, int) Row, take func(int) error) (func(int) error, error) {
 	instance, err := fn.Open(placeOf(op))
 	if err != nil {
@@ -70,7 +70,7 @@ type timestampCalls struct {
 	Effects
 	instance Instance
 	read     func(*slot.Run, int) Row
-	// batch has the records of run, starting with first.
+	// The field batch has the records of the current run, starting at the index in the field first.
 	batch Batch
 	run   *slot.Run
 	first int

@@ -33,7 +33,7 @@ type remoteFunction struct {
 	// outputs are indexed by their numbers. An output that no operator reads is nil.
 	outputs []func(Row) error
 	batch   Batch
-	// causes has the cause of each row of the batch, and firsts has the first row of each key.
+	// The field causes has the cause of each row of the batch, and the field firsts has the first row of each key.
 	causes, firsts []int
 	labels         labels
 	keys           keyList
@@ -46,7 +46,7 @@ type remoteFunction struct {
 	seed   maphash.Seed
 	// ceiling is an upper limit on the watermark of a call while records of its keys are waiting.
 	ceiling int64
-	// released holds the formerly waiting records that this round processes, or nil. postponed is set once the program has
+	// released holds the formerly waiting records that this round processes, or nil. The flag postponed is set once the program has
 	// postponed one of them.
 	released  []*chain.WaitingRecord
 	postponed bool
@@ -69,7 +69,7 @@ func (in *input) add(r Row, cause int, time int64, label *slot.Label) {
 	in.rows, in.causes, in.times = append(in.rows, r), append(in.causes, cause), append(in.times, time)
 }
 
-// from returns the rows from an index on.
+// The method from returns the rows that start at an index.
 func (in *input) from(n int) input {
 	return input{in.rows[n:], in.causes[n:], in.times[n:], in.labels[min(n, len(in.labels)):]}
 }
@@ -78,7 +78,7 @@ func (in *input) copyOfFirst(n int) input {
 	return input{slices.Clone(in.rows[:n]), slices.Clone(in.causes[:n]), slices.Clone(in.times[:n]), slices.Clone(in.labels[:min(n, len(in.labels))])}
 }
 
-// declare adds a function's states to its operator. contents has the initial contents of the operator states.
+// declare adds a function's states to its operator. The result contents has the initial contents of the operator states.
 func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][]byte, err error) {
 	op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers
 	if fn.Timers && !op.Keyed {

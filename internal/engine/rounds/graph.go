@@ -20,7 +20,8 @@ import (
 // Graph adds the operators of a plan to a graph. All its streams carry rows.
 type Graph struct {
 	graph *chain.Graph
-	// takes has a builder for each source. It returns the function that passes record i of a run to the first operator.
+	// The field takes has a builder for each source. A builder returns the function that passes record i of a run to the first
+	// operator.
 	takes map[*chain.Node]func(b *chain.Builder) (func(i int) error, error)
 	// tasks counts the tasks that have been built.
 	tasks atomic.Uint64
@@ -85,8 +86,8 @@ func rowKeys(keyType string, p holdfastv1.Partitioning) *chain.Keying[Row] {
 	return &chain.Keying[Row]{Partitioning: p, KeyType: keyType, Encode: func(dst []byte, r Row) []byte { return append(dst, r.Key...) }}
 }
 
-// Function adds a function with one or two arguments. wanted lists the numbers of the outputs that are used, in ascending order.
-// The result is indexed by these numbers, with nil for unused outputs.
+// Function adds a function with one or two arguments. The parameter wanted lists the numbers of the outputs that are used, in
+// ascending order. The result is indexed by these numbers, with nil for unused outputs.
 func (g *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], wanted []uint32) (streams []*chain.Stream[Row]) {
 	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, FansOut: fn.FansOut})
 	if fn.Sink {

@@ -14,12 +14,12 @@ type keyList struct {
 	placement *chain.Placement
 	keys      []byte
 	ends      []int
-	// groups holds the key group of each key in a co-partitioned task. causes holds the record or timer of the round that brought
-	// each key.
+	// The field groups holds the key group of each key in a co-partitioned task. The field causes holds the record or timer of the
+	// round that brought each key.
 	groups  []uint32
 	causes  []int
 	entries []workingcopy.Entry
-	// warmed keeps the compiler from optimizing away the reads in warm.
+	// The field warmed keeps the compiler from optimizing away the reads in the method warm.
 	warmed uint32
 }
 
@@ -31,7 +31,7 @@ func (l *keyList) reset() {
 	l.keys, l.ends, l.groups, l.causes = l.keys[:0], l.ends[:0], l.groups[:0], l.causes[:0]
 }
 
-// add registers the key of the current value, which the caller has appended to keys.
+// add registers the key of the current value, which the caller has appended to the field keys.
 func (l *keyList) add() error {
 	l.ends, l.causes = append(l.ends, len(l.keys)), append(l.causes, l.task.Record)
 	if l.op.Runtime.CoPartitioned() {

@@ -50,7 +50,7 @@ func (c *remoteFunction) addState(of StateOfKey) error {
 	return err
 }
 
-// appendWhole appends the current key's list or map to dst, unless its size in bytes exceeds the limit most.
+// appendWhole appends the current key's list or map to dst, unless its size in bytes exceeds the given limit.
 func (c *remoteFunction) appendWhole(dst []byte, index, most int) ([]byte, error) {
 	s, e := &c.states[index], c.op.Current[index]
 	if s.List != nil && !e.Divided() && c.fn.States[index].GetTtl() == nil { // the working copy already has the encoding that a call needs
@@ -93,7 +93,7 @@ func (c *remoteFunction) Read(of StateOfKey, mapKey []byte) (value []byte, whole
 	return value, true, err
 }
 
-// fits reports whether the size of the current key's map is within the limit most, in bytes. It stops reading at that limit.
+// fits reports whether the size of the current key's map is within the given limit, in bytes. It stops reading at that limit.
 func fits(s *state.Raw, most int) bool {
 	entries, err := s.Map.Entries()
 	if err != nil {

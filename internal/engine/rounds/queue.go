@@ -27,7 +27,7 @@ type queue struct {
 	bytes  int
 }
 
-// newQueue adds a queue to the task. work must process all values in the queue.
+// newQueue adds a queue to the task. The function work must process all values in the queue.
 func newQueue(op *chain.Operator, work func(q *queue) error) *queue {
 	q := &queue{task: taskOf(op), order: op.Node.Order}
 	q.work = func() error { return work(q) }

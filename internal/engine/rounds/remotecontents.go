@@ -8,9 +8,9 @@ import (
 
 // batchedContents stores the contents of windows whose new values wait until the operator's queue is empty.
 type batchedContents interface {
-	// at sets the operator's place in its task.
+	// The method at sets the operator's place in its task.
 	at(here chain.Place)
-	// Flush passes the waiting values to the program, and forget discards them.
+	// Flush passes the waiting values to the program, and the method forget discards them.
 	Flush() error
 	forget()
 }

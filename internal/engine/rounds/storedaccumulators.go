@@ -30,7 +30,7 @@ type storedAccumulators struct {
 	windows []windowAccumulator
 }
 
-// windowAccumulator belongs to the window that begins at start, which is a time or the number of a value.
+// windowAccumulator is the accumulator of one window. The window's start is a time, or the number of a value.
 type windowAccumulator struct {
 	start int64
 	value []byte
@@ -65,7 +65,7 @@ func (s *storedAccumulators) encode(dst []byte) []byte {
 	return dst
 }
 
-// find returns the index of the first window that begins at start or later, and reports whether it begins at start.
+// find returns the index of the first window that begins at or after the given start, and reports whether it begins exactly there.
 func (s *storedAccumulators) find(start int64) (int, bool) {
 	return slices.BinarySearchFunc(s.windows, start, func(a windowAccumulator, start int64) int { return cmp.Compare(a.start, start) })
 }

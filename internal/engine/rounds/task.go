@@ -23,16 +23,16 @@ type task struct {
 	sinks []*slot.Output
 	// timers holds the timers of the round. It is nil in a round of records.
 	timers []workingcopy.Timer
-	// failed is the failure of a record or timer that has ended the round. broken is an error that has ended the round and is not
-	// the fault of any record or timer.
+	// The field failed is the failure of a record or timer that has ended the round. The field broken is an error that has ended
+	// the round and is not the fault of any record or timer.
 	failed *rowFailure
 	broken error
-	// span is the maximum number of records or timers in the next round, if the job tolerates failed records. alone is set if every
-	// round must have just one, because some state cannot be undone.
+	// span is the maximum number of records or timers in the next round, if the job tolerates failed records. The flag alone is set
+	// if every round must have just one, because some state cannot be undone.
 	span  int
 	alone bool
-	// hasUnits is set if the chain has a window or a join. isolated is set if the round has a single record or timer. Each of its
-	// results and pairs then runs to the end of the chain before the next begins, so that it can fail separately.
+	// hasUnits is set if the chain has a window or a join. The flag isolated is set if the round has a single record or timer. Each
+	// of its results and pairs then runs to the end of the chain before the next begins, so that it can fail separately.
 	hasUnits, isolated bool
 	// windows holds the Timing of each window operator in the chain.
 	windows map[*chain.Node]*chain.Timing
@@ -90,7 +90,7 @@ func (t *task) takeRecords(n, to int) (int, error) {
 	return n, nil
 }
 
-// fire runs due timers of an operator, each of which belongs to a different key. begin starts a range of them.
+// fire runs due timers of an operator, each of which belongs to a different key. The function begin starts a range of them.
 func (t *task) fire(op *chain.Operator, timers []workingcopy.Timer, domain slot.Domain, begin func(from, to int) (int, error)) error {
 	name := func(i int, e *slot.RecordError) *slot.RecordError {
 		return chain.FiringOf(timers[i], domain).Name(op, e)
@@ -112,8 +112,8 @@ func (t *task) fireAs(timers []workingcopy.Timer, nameUnit func(i int, e *slot.R
 }
 
 // round processes one or more records or timers, starting at n, and returns the index of the next one. If the job tolerates
-// failures and one of them fails, the round is undone and repeated up to the failed one. known holds the failures that were found
-// but have not been reached yet.
+// failures and one of them fails, the round is undone and repeated up to the failed one. The parameter known holds the failures
+// that were found but have not been reached yet.
 func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) (int, error) {
 	g := t.Guard
 	if g == nil {
@@ -151,9 +151,9 @@ func (t *task) round(n, end int, known map[int]*slot.RecordError, begin func(fro
 	return n + 1, t.commit()
 }
 
-// isolate runs one record or timer as a unit. suspected is its failure in a longer round, if any. That failure is accepted only if
-// the program named exactly this row. Other failures may be misattributed: an exceeded limit is blamed on the last row of its key,
-// and a failed result or pair on the record or timer that caused it.
+// isolate runs one record or timer as a unit. The parameter suspected is its failure in a longer round, if any. That failure is
+// accepted only if the program named exactly this row. Other failures may be misattributed: an exceeded limit is blamed on the last
+// row of its key, and a failed result or pair on the record or timer that caused it.
 func (t *task) isolate(n int, suspected *slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) error {
 	g := t.Guard
 	g.Begin()
@@ -193,8 +193,8 @@ func (t *task) outcome(err error, name func(*rowFailure) *slot.RecordError) (*sl
 	return name(t.failed), nil
 }
 
-// tryUnit runs one result or pair of an operator through the rest of the chain. record has the same meaning as the index in
-// Guard.call.
+// tryUnit runs one result or pair of an operator through the rest of the chain. The parameter record has the same meaning as the
+// index in Guard.call.
 func (t *task) tryUnit(order, record int, code func() error) (*slot.RecordError, error) {
 	err := t.blame(code())
 	if err == nil {
@@ -304,7 +304,7 @@ func (t *task) breaks(err error) error {
 	return err
 }
 
-// of returns the failure as a RecordError of the i-th record of the current run.
+// The method of returns the failure as a RecordError of the i-th record of the current run.
 func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	stack := ""
 	if thrown, ok := errors.AsType[*chain.Failure](f.err); ok {
@@ -313,8 +313,8 @@ func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	return rt.RecordError(i, f.operator, f.err, stack)
 }
 
-// fetch waits for the entries that are being loaded. If all is set, it also fetches the entries that could be changed without
-// reading their values.
+// fetch waits for the entries that are being loaded. If the flag all is set, it also fetches the entries that could be changed
+// without reading their values.
 func (t *task) fetch(entries []workingcopy.Entry, all bool) error {
 	missing := false
 	for _, e := range entries {

@@ -23,8 +23,8 @@ type released struct {
 
 // dueTimers holds the timers of one FireSome, grouped by the call that they need.
 type dueTimers struct {
-	// plain holds the timers for which no records wait. The timers in beforeRecords see a watermark below earliest, which is the
-	// time of the first waiting record.
+	// The field plain holds the timers for which no records wait. The timers in beforeRecords see a watermark below the time of the
+	// first waiting record, which is in the field earliest.
 	plain, beforeRecords []workingcopy.Timer
 	earliest             int64
 	released             [2]released
@@ -154,7 +154,8 @@ func (c *remoteFunction) release(argument int, r *released) error {
 	return err
 }
 
-// holdBlocked stores the rows of the batch that must wait for a timer, and returns the others. held is false if there are none to store.
+// holdBlocked stores the rows of the batch that must wait for a timer, and returns the others. The result held is false if there
+// are none to store.
 func (c *remoteFunction) holdBlocked(in input) (others input, held bool, err error) {
 	b := &c.batch
 	for i := range b.Rows {

@@ -53,7 +53,7 @@ func appendRows(dst []byte, rows []Row) []byte {
 	return dst
 }
 
-// rowWindows adds windows whose results are rows, whose values are produced by encode.
+// rowWindows adds windows whose results are rows. The function encode produces the values of those rows.
 func rowWindows[V any](w *window.Stream[string, Row], uid, kind, typ string, kept func() window.Contents[Row, V], encode func([]byte, V) []byte) *chain.Stream[Row] {
 	return window.Add(w, uid, kind, false, func() (window.Contents[Row, V], window.Finisher[string, V, Row], any) {
 		return typedRows[V]{Contents: kept(), typ: typ}, windowRow(encode), nil
@@ -79,7 +79,7 @@ func emitContent(key string, of window.Window, c windowContent, out *chain.Colle
 // keyRoom returns the bytes of a key, with room for a number after them.
 func keyRoom(key string) []byte { return append(make([]byte, 0, len(key)+window.NumberBytes), key...) }
 
-// resultRow builds the row of a result. both holds the key, followed by the value.
+// resultRow builds the row of a result. The parameter both holds the key, followed by the value.
 func resultRow(key string, of window.Window, both []byte, out *chain.Collector[Row]) Row {
 	more := &More{Has: HasWindow, Start: of.Start, End: of.End}
 	if r := window.RevisionOf(out); r != nil {

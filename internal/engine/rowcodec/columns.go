@@ -77,7 +77,7 @@ func (n notation) of(t reflect.Type) string {
 	return n.columns(t, nil)
 }
 
-// columns is like Columns, for a struct that is nested in the types listed in within.
+// columns is like Columns, for a struct that is nested in the types listed in the parameter within.
 func (n notation) columns(t reflect.Type, within []reflect.Type) string {
 	var all []string
 	for _, f := range fieldsOf(t) {

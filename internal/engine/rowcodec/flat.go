@@ -78,7 +78,7 @@ func newFlat(t reflect.Type) (s flatStruct) {
 
 func isEmbedded(f reflect.StructField) bool { return f.Anonymous }
 
-// decode fills the struct at to, and reports whether the row had the expected form.
+// decode fills the struct at the given address, and reports whether the row had the expected form.
 func (s flatStruct) decode(row []byte, to unsafe.Pointer) bool {
 	type textField struct {
 		offset uintptr

@@ -9,8 +9,8 @@ import (
 	"unsafe"
 )
 
-// encode appends the row of the struct at from. It returns false if the struct has an optional field, or a value that needs an
-// escape or an exponent or that JSON cannot represent.
+// encode appends the row of the struct at the given address. It returns false if the struct has an optional field, or a value that
+// needs an escape or an exponent or that JSON cannot represent.
 func (s flatStruct) encode(dst []byte, from unsafe.Pointer) ([]byte, bool) {
 	for i := range s {
 		f, ok := &s[i], true

@@ -17,8 +17,8 @@ type Dialer func(address string) (*grpc.ClientConn, error)
 type Addresses struct {
 	mu   sync.Mutex
 	list []string
-	// given is the number of addresses that the program was given, which come first in the list. slots counts the slots that have
-	// called Turn.
+	// The field given is the number of addresses that the program was given, which come first in the list. The field slots counts
+	// the slots that have called Turn.
 	given, slots int
 	// neighbours is how many slots in a row start at the same address.
 	neighbours int

@@ -40,7 +40,7 @@ type attempt struct {
 	memory   memoryShare
 	barriers barriers
 
-	// Input comes from the splits of a source, or on edges from other subtasks. at is the next record of the edges.
+	// Input comes from the splits of a source, or on edges from other subtasks. The field at is the next record of the edges.
 	poller *poller
 	// opened is set once the poller has opened the source.
 	opened reading.OpenSource
@@ -49,13 +49,14 @@ type attempt struct {
 	inputs *inputs
 	edges  []source.Split
 	at     inputPlace
-	// origins names the splits that the current batch comes from, and originals has records that were read from there again.
+	// The field origins names the splits that the current batch comes from, and the field originals has records that were read
+	// again from those splits.
 	origins   origins
 	originals reading.Originals
 	show      func(source.Record) (key, value any)
 	original  func(source.Record) source.Record
 
-	// User code. restored is the operator state that the task starts with, in pieces.
+	// These fields concern user code. The field restored is the operator state that the task starts with, in pieces.
 	task     Task
 	restored []*holdfastv1.OperatorState
 	user     userContext
@@ -65,12 +66,12 @@ type attempt struct {
 	// stopped is the error that prevents the current record from completing.
 	stopped error
 
-	// records is the current run, and processed counts records since the attempt started.
+	// The field records is the current run, and the field processed counts the records since the attempt started.
 	records   Run
 	processed uint64
 	runs      runLength
 	reports   recordReports
-	// slowTimer sets slow when a batch takes so long that its results should be released before it ends.
+	// slowTimer sets the flag slow when a batch takes so long that its results should be released before it ends.
 	slow      atomic.Bool
 	slowTimer *time.Timer
 
@@ -281,7 +282,7 @@ func (a *attempt) loop(ctx context.Context) error {
 	}
 }
 
-// until returns the time left until due. If ok is false, nothing is due, and it returns one hour.
+// The function until returns the time left until a due time. If ok is false, nothing is due, and it returns one hour.
 func until(due time.Time, ok bool) time.Duration {
 	if !ok {
 		return time.Hour

@@ -27,8 +27,8 @@ const (
 type barrier struct {
 	*holdfastv1.Barrier
 	state barrierState
-	// The remaining fields are set at the cut. ends holds the end offsets of the splits at that time, as far as the source knew
-	// them, and output holds the marks of the sinks.
+	// The remaining fields are set at the cut. The field ends holds the end offsets of the splits at that time, as far as the
+	// source knew them, and the field output holds the marks of the sinks.
 	positions []source.Position
 	ends      []int64
 	operator  operatorSnapshot
@@ -43,13 +43,14 @@ func (b *barrier) endsJob() bool { return b.GetThen() > holdfastv1.BarrierThen_B
 // state.
 type barriers struct {
 	open []*barrier
-	// lastCut is the newest checkpoint that was cut, and completed is the newest that is known to have completed.
+	// lastCut is the newest checkpoint that was cut, and the field completed is the newest checkpoint that is known to have
+	// completed.
 	lastCut, completed uint64
 	// halted is the checkpoint whose cut has halted processing, or 0. Processing resumes only if that checkpoint is aborted.
 	halted uint64
 }
 
-// at returns the oldest barrier in a state, or nil.
+// The method at returns the oldest barrier in a state, or nil.
 func (bs *barriers) at(state barrierState) *barrier {
 	for _, b := range bs.open {
 		if b.state == state {

@@ -20,7 +20,7 @@ func (a *attempt) barrier(b *barrier) error {
 		return nil
 	case !a.mayCut() || !a.checkpoints():
 		a.barriers.enter(b, awaitsCut)
-		a.slot.inbox.poke() // settle is called before the next record
+		a.slot.inbox.poke() // the method settle is called before the next record
 		return nil
 	}
 	return a.cut(b)
@@ -84,7 +84,7 @@ func (a *attempt) cut(b *barrier) error {
 }
 
 // ready sends CheckpointReady after the last flush of the sealed changes, once the earlier output is safe (rule 6.2). The message
-// takes a place in the send window. ready returns false if it cannot be sent yet.
+// takes a place in the send window. The result is false if the message cannot be sent yet.
 func (a *attempt) ready(b *barrier) bool {
 	if !safe(b.output) {
 		return false

@@ -13,7 +13,7 @@ import (
 type getter struct {
 	link  *uplink
 	store *workingcopy.Store
-	// open is nil between two Gets.
+	// The field open is nil between two Gets.
 	open   *openGet
 	lastID uint64
 }
@@ -22,7 +22,7 @@ type getter struct {
 type openGet struct {
 	id      uint64
 	request *workingcopy.Request
-	// timers is set instead of request if the Get asks for due timers.
+	// The field timers is set instead of the field request if the Get asks for due timers.
 	timers                timerQuestion
 	byHostClock, answered bool
 }

@@ -12,11 +12,11 @@ import (
 type flusher struct {
 	store *workingcopy.Store
 	link  *uplink
-	// mostBytes limits the size of the unflushed changes, and delay limits their age.
+	// mostBytes limits the size of the unflushed changes, and the field delay limits their age.
 	mostBytes int
 	delay     time.Duration
-	// active is set during a flush, and left is the number of changes that the flush still has to send. Changes that are made
-	// meanwhile belong to the next flush. Otherwise this flush would never end.
+	// The flag active is set during a flush, and the field left is the number of changes that the flush still has to send. Changes
+	// that are made meanwhile belong to the next flush. Otherwise this flush would never end.
 	active     bool
 	left       int
 	dirtySince time.Time

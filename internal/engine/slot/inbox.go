@@ -9,8 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// event is what the reading goroutine hands to the processing one. Exactly one
-// of welcome, msg, fatal and lost is set.
+// event is what the reading goroutine hands to the processing one. Exactly one of the fields welcome, msg, fatal and lost is set.
 type event struct {
 	// gen is the sequence number of the stream that the event came from.
 	gen     uint64
@@ -36,7 +35,8 @@ type inbox struct {
 	// afford only one load.
 	attention atomic.Bool
 	wake      chan struct{}
-	// stuck is closed if an event that ends the attempt is not taken within patience, which means that user code does not return.
+	// The channel stuck is closed if an event that ends the attempt is not taken within the time in the field patience, which means
+	// that user code does not return.
 	stuck    chan struct{}
 	patience time.Duration
 	waiting  *time.Timer

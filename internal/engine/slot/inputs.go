@@ -156,7 +156,7 @@ func edges(a *holdfastv1.Assign) (out []source.Split) {
 	return out
 }
 
-// took notes that the last record of an input has been processed.
+// The method took notes that the last record of an input has been processed.
 func (a *attempt) took(seq uint64) {
 	a.at = inputPlace{seq: seq + 1}
 	a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_InputProcessed{

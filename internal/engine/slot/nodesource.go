@@ -26,9 +26,9 @@ const (
 	exitRefused = 78
 )
 
-// RunSources has a node run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when one fails. It returns when ctx
-// ends or the job no longer needs the sources. Of cfg it uses only Dial, Addresses, ProcessID and Logger. answer is called
-// concurrently, for each call of the node.
+// RunSources has a node run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when one fails. It returns
+// when ctx ends or the job no longer needs the sources. Of cfg it uses only Dial, Addresses, ProcessID and Logger. The function
+// answer is called concurrently, for each call of the node.
 //
 // # Errors
 //

@@ -109,8 +109,8 @@ type mark struct {
 	generation uint64
 }
 
-// mark ends the current generation of output. With all, it does so for every sink, and otherwise only for the sinks that checkpoints
-// wait for.
+// mark ends the current generation of output. If the flag all is set, it does so for every sink, and otherwise only for the sinks
+// that checkpoints wait for.
 func (d *directOutput) mark(all bool) []mark {
 	var marks []mark
 	for _, o := range d.task.Outputs() {

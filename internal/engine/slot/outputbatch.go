@@ -93,7 +93,7 @@ func cell(v []byte) uint32 {
 	return uint32(len(v)) + 1
 }
 
-// sparse appends the n-th value to a column that is omitted as long as all its values equal usual.
+// sparse appends the n-th value to a column that is omitted as long as all its values equal the usual value.
 func sparse[T comparable](column []T, n int, v, usual T) []T {
 	if len(column) == 0 && v == usual {
 		return column
@@ -124,7 +124,7 @@ func (b *outputBatch) addHeaders(record int, headers []sink.Header) {
 	}
 }
 
-// again extends a list by one element, and reuses the message that was previously at that index, if any.
+// The function again extends a list by one element, and reuses the message that was previously at that index, if any.
 func again[T any](list *[]*T) *T {
 	n := len(*list)
 	if n < cap(*list) {

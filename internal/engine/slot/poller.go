@@ -37,7 +37,8 @@ type polled struct {
 	watermark *holdfastv1.Watermark
 }
 
-// newPoller returns a poller and the context for its goroutine. That context ends only with cancel, so polling continues while the program drains.
+// newPoller returns a poller and the context for its goroutine. That context ends only when it is cancelled explicitly, so polling
+// continues while the program drains.
 func newPoller(ctx context.Context) (*poller, context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	p := &poller{cancel: cancel, full: make(chan *polled), empty: make(chan *polled, 2)}

@@ -14,7 +14,7 @@ const peekEvery = 100 * time.Millisecond
 // Probe returns the collector of the attempt's metrics, times and samples.
 func (rt *Runtime) Probe() *probe.Attempt { return rt.a.probe }
 
-// MeasureTimes starts sampling which operator runs. at points to the task's index into uids.
+// MeasureTimes starts sampling which operator runs. The parameter at points to the task's index into uids.
 func (rt *Runtime) MeasureTimes(uids []string, at *int) {
 	rt.a.probe.StartSampling(uids, func() string {
 		if running, i := glance(&rt.a.userCode, at); running && i < len(uids) {

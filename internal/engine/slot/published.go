@@ -10,8 +10,8 @@ import (
 type published struct {
 	limits  *limits
 	outputs []*SinkOutput
-	// sent is the output_seq of the newest batch sent, and kept is the output_seq of the newest batch that the host has
-	// acknowledged.
+	// The field sent is the output_seq of the newest batch sent, and the field kept is the output_seq of the newest batch that the
+	// host has acknowledged.
 	sent, kept uint64
 	// sentAt is when all output was last sent.
 	sentAt time.Time

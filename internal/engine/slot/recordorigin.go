@@ -80,11 +80,11 @@ func (o Origin) place() *holdfastv1.RecordPlace {
 // origins are the splits that records of a batch come from.
 type origins struct {
 	splits []*holdfastv1.Origin
-	// of holds an index into the splits for each record from another subtask. If it is empty, all records come from the first
-	// split. known is false if the sender gave no origins.
+	// The field of holds an index into the splits for each record from another subtask. If it is empty, all records come from the
+	// first split. The flag known is false if the sender gave no origins.
 	of    []uint32
 	known bool
-	// labels has the label of each split, or is nil if none has one. withdrawals is set if any record is a withdrawal.
+	// labels has the label of each split, or is nil if none has one. The flag withdrawals is set if any record is a withdrawal.
 	labels      []*Label
 	withdrawals bool
 }
@@ -206,7 +206,7 @@ func (o Origin) key() splitKey {
 
 // originColumns builds the columns of a batch that say where its records come from.
 type originColumns struct {
-	// newest is the split of the previous record, and at is that split's index in the batch.
+	// The field newest is the split of the previous record, and the field at is that split's index in the batch.
 	newest *holdfastv1.Origin
 	at     uint32
 	places map[splitKey]uint32

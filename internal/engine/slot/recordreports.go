@@ -15,7 +15,7 @@ const reportsFor = time.Minute
 // recordReports announces each record to the host before it is processed, to find a record that crashes the process.
 type recordReports struct {
 	a *attempt
-	// on is set while records are reported, and covered once a checkpoint of the attempt has completed.
+	// The flag on is set while records are reported. The flag covered is set once a checkpoint of the attempt has completed.
 	on, covered bool
 	// heard is the newest heartbeat that the host has answered.
 	heard uint64
@@ -48,7 +48,7 @@ func (r *recordReports) announce(ctx context.Context, b *source.Batch, i int) er
 	}
 }
 
-// enough ends the reports once the attempt has completed a checkpoint and has run for reportsFor.
+// The method enough ends the reports once the attempt has completed a checkpoint and has run for reportsFor.
 func (r *recordReports) enough() bool {
 	if r.covered && time.Since(r.began) >= r.a.slot.reportsFor {
 		r.on = false

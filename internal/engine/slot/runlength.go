@@ -26,21 +26,22 @@ func (rt *Runtime) TakesLongRuns() { rt.a.runs.most, rt.a.runs.costsTrips = 1, t
 // PrefersLongRuns declares that the task has less to do for each record if runs are long.
 func (rt *Runtime) PrefersLongRuns() { rt.a.runs.long = true }
 
-// OverlapsRecords declares that a function processes n records concurrently, so that a shorter run would be no quicker.
+// OverlapsRecords declares that a function processes n records concurrently. A run of fewer than n records therefore takes as long
+// as a run of n records.
 func (rt *Runtime) OverlapsRecords(n int) { rt.a.runs.overlap = max(rt.a.runs.overlap, n) }
 
 // runLength chooses how many records the next run has.
 type runLength struct {
 	memory *memoryShare
-	// records is the run length that the misses of the working copy suggest. most is an upper limit for a task that processes a
-	// whole run at once, and is 0 for other tasks.
+	// The field records is the run length that the misses of the working copy suggest. The field most is an upper limit for a task
+	// that processes a whole run at once, and is 0 for other tasks.
 	records, most int
 	// costsTrips is set if each run costs round trips, and tripsTime is how long a run may take for that reason.
 	costsTrips bool
 	tripsTime  time.Duration
 	// long is set by PrefersLongRuns.
 	long bool
-	// overlap is set by OverlapsRecords. Runs are shorter than overlap only if memory is short.
+	// overlap is set by OverlapsRecords. Runs are shorter than this number only if memory is short.
 	overlap int
 }
 

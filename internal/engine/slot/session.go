@@ -39,7 +39,7 @@ type session struct {
 	log        *slog.Logger
 	finders    finders
 	progress   progress
-	// samples and probe, which belongs to the current attempt, go into heartbeats if the host takes reports.
+	// The samples, and the probe of the current attempt, go into heartbeats if the host takes reports.
 	samples      *probe.Samples
 	probe        atomic.Pointer[probe.Attempt]
 	takesReports atomic.Bool

@@ -30,17 +30,18 @@ type SinkOutput struct {
 	// message is reused, because gRPC has serialized it when Send returns.
 	message *holdfastv1.OperatorMessage
 	output  *holdfastv1.SinkOutput
-	// While holds is set, held collects the output of a record that may still be undone; see Runtime.Begin.
+	// While the flag holds is set, the field held collects the output of a record that may still be undone; see Runtime.Begin.
 	holds  bool
 	held   sink.Batch
 	record sink.Record
-	// heldOrigins are the origins of the records in held.
+	// heldOrigins are the origins of the records in the field held.
 	heldOrigins []Origin
 	// origin is the origin of the last record that was emitted for other subtasks.
 	origin Origin
 }
 
-// SinkOutput returns the output of a sink of the chain. Records may name any of topics; those that name none go to the first.
+// SinkOutput returns the output of a sink of the chain. Records may name any of the given topics; those that name none go to the
+// first.
 func (rt *Runtime) SinkOutput(operatorUID string, topics []string) (*SinkOutput, error) {
 	sinks := rt.a.assign.GetSinks()
 	i := slices.IndexFunc(sinks, func(s *holdfastv1.SinkId) bool { return s.GetOperatorUid() == operatorUID })
@@ -147,7 +148,7 @@ func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	return uint32(i), nil
 }
 
-// mostRoom returns the size limit of any batch, and nextRoom the limit of the next one.
+// mostRoom returns the size limit of any batch, and nextRoom returns the limit of the next one.
 func (o *SinkOutput) mostRoom() int {
 	if o.output.GetEdgeId() != 0 {
 		return min(edgeBytes, o.a.slot.limits.message)
@@ -174,8 +175,8 @@ func (o *SinkOutput) isFull(bytes int) bool {
 	return bytes >= o.room
 }
 
-// send sends the output since the last call. full says that the batch has no more room. An ended stream is no error here, because the
-// attempt ends with it.
+// send sends the output since the last call. The flag full says that the batch has no more room. An ended stream is no error here,
+// because the attempt ends with it.
 func (o *SinkOutput) send(full bool) {
 	if o.batch.records() == 0 {
 		return

@@ -17,19 +17,19 @@ type sourceTimes struct {
 	a      *attempt
 	splits []splitTime
 	toldAt time.Time
-	// last is set once every record is processed. starved is set while the source has no record ready.
+	// The flag last is set once every record is processed. The flag starved is set while the source has no record ready.
 	last, starved bool
 	// watched is set if a split's end may move although no record is read from it.
 	watched bool
-	// own is set if the program assigns the timestamps.
+	// The flag own is set if the program assigns the timestamps.
 	own bool
 	// starvedAt is when the source last ran out of records. It is used for a table that does not know where it ends.
 	starvedAt time.Time
-	// loads is set for the source of a table. It reports no timestamps until each split has been read to its end, so that the join
-	// waits.
+	// The flag loads is set for the source of a table. It reports no timestamps until each split has been read to its end, so that
+	// the join waits.
 	loads bool
-	// holds is set if the records are not ordered by time. They then advance the watermark only at the end of the source or of a
-	// listing.
+	// The flag holds is set if the records are not ordered by time. They then advance the watermark only at the end of the source
+	// or of a listing.
 	holds   bool
 	listing source.Listing
 	// paused is set while the source is too far ahead of its alignment group (rule 15.7).
@@ -59,8 +59,8 @@ type splitTime struct {
 
 // splitProgress is a split's part of SourceTimes.
 type splitProgress struct {
-	// max is the highest timestamp processed, or noTime if there was none. shown is the same, except that a timestamp ahead of the
-	// clock counts as the time at which it was read.
+	// max is the highest timestamp processed, or noTime if there was none. The field shown is the same, except that a timestamp
+	// ahead of the clock counts as the time at which it was read.
 	max, shown               int64
 	atEnd, unordered, vacant bool
 }

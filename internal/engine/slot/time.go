@@ -16,13 +16,15 @@ import (
 type timing struct {
 	a         *attempt
 	operators []*Timed
-	// next is a watermark that has arrived but is not passed on yet. passed is the newest one that was passed on.
+	// The field next is a watermark that has arrived but is not passed on yet. The field passed is the newest one that was passed
+	// on.
 	next, passed *holdfastv1.Watermark
-	// came is set once the host has sent the attempt's first watermark.
+	// The flag came is set once the host has sent the attempt's first watermark.
 	came bool
-	// firing is set while timers fire. overdue is set if a timer was set for a past time.
+	// The flag firing is set while timers fire. The flag overdue is set if a timer was set for a past time.
 	firing, overdue bool
-	// revisionsPending is set if windows are to be revised at the end of the batch, and revising once that end has come.
+	// revisionsPending is set if windows are to be revised at the end of the batch, and the flag revising is set once that end has
+	// come.
 	revisionsPending, revising bool
 	// nearLimit is reported in the next WatermarkPassed.
 	nearLimit bool
@@ -74,7 +76,7 @@ func (t *timing) drains(b *barrier) bool {
 // ended reports whether the final watermark has been passed on.
 func (t *timing) ended() bool { return t.passed.GetTimeMs() == math.MaxInt64 }
 
-// due reports whether pass has something to do.
+// due reports whether the method pass has something to do.
 func (t *timing) due() bool { return t.next != nil || t.overdue || t.revising || t.rang.Load() }
 
 // pass fires the timers that are due, and passes the newest watermark on. It is called between two batches.

@@ -148,7 +148,8 @@ func (o *Timed) dataTimeOf(w *holdfastv1.Watermark) int64 {
 	return max(data, math.MinInt64+o.Lag) - o.Lag
 }
 
-// EachDataTimer calls visit with each timer of data time that the host has. It is called within user code, and waits for the host.
+// EachDataTimer calls the function visit with each timer of data time that the host has. It is called within user code, and waits
+// for the host.
 func (o *Timed) EachDataTimer(visit func(workingcopy.Timer)) error {
 	a := o.rt.a
 	if o.timers[DataTime] == nil {

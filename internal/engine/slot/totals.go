@@ -55,7 +55,7 @@ func (t *totals) noticed(operatorUID, kind string) bool {
 	return slices.ContainsFunc(t.notices[operatorUID], func(n *holdfastv1.Notice) bool { return n.GetKind() == kind })
 }
 
-// now returns a snapshot of the current totals.
+// The method now returns a snapshot of the current totals.
 func (t *totals) now() []*holdfastv1.OperatorTotals {
 	if t.count == nil {
 		return nil

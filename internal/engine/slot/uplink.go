@@ -21,7 +21,7 @@ type uplink struct {
 	// token and gen come from Assign or the newest Resume. Frames carry the token, and go out on that stream only.
 	token, gen uint64
 	lastSeq    uint64
-	// frames are in flight, in the order of seq, and bytes is their size.
+	// The field frames holds the frames in flight, in the order of seq, and the field bytes is their total size.
 	frames []frame
 	bytes  int
 }

@@ -52,7 +52,7 @@ func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2
 	keys := slices.Sorted(maps.Keys(known))
 	return func(yield func(statevalue.Entry, error) bool) {
 		keys := keys
-		// here yields the locally known entries whose keys sort before the given key.
+		// The function here yields the locally known entries whose keys sort before the given key.
 		here := func(before []byte) bool {
 			for len(keys) > 0 && (before == nil || keys[0] < string(before)) {
 				key := keys[0]

@@ -18,7 +18,8 @@ type cache[T any] struct {
 	seed  maphash.Seed
 	slots []cached[T]
 	bytes int
-	// room is the variable into which values are copied. shared lists the parts of room that refer to other memory.
+	// room is the variable into which values are copied. The field shared lists the parts of that variable that refer to other
+	// memory.
 	room   *T
 	shared []sharedPart
 }
@@ -32,8 +33,8 @@ type cached[T any] struct {
 	missed uint64
 }
 
-// Cached returns a codec that caches frequently decoded JSON values. Each caller still gets its own copy of a value. Set rereads if
-// a written value is usually read next, as in a value state. The codec is not safe for concurrent use.
+// Cached returns a codec that caches frequently decoded JSON values. Each caller still gets its own copy of a value. Set the flag
+// rereads if a written value is usually read next, as in a value state. The codec is not safe for concurrent use.
 func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	t := reflect.TypeFor[T]()
 	if c.Name != "json" || len(c.Migrates) > 0 || !copyable(t, nil) {

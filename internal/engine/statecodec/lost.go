@@ -10,8 +10,8 @@ import (
 // watched is how many values of a state are decoded right after encoding, to detect lost data.
 const watched = 100
 
-// Watch returns a codec that calls tell once if encoding/json loses a part of a value, such as an unexported field. It checks only
-// the first values.
+// Watch returns a codec that calls the function tell once if encoding/json loses a part of a value, such as an unexported field. It
+// checks only the first values.
 func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 	if c.Name != "json" || len(c.Migrates) > 0 {
 		return c
@@ -54,8 +54,8 @@ func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 	return out, nil
 }
 
-// comparison compares a value with the result of encoding and decoding it. If exact is set, it also compares strings, and fields
-// that are not meant to be stored.
+// comparison compares a value with the result of encoding and decoding it. If the flag exact is set, it also compares strings, and
+// fields that are not meant to be stored.
 type comparison struct{ exact bool }
 
 // readAgain decodes a freshly encoded value, and returns an error if later records could not read it.
@@ -66,8 +66,8 @@ func readAgain[T any](b []byte) (back T, err error) {
 	return back, err
 }
 
-// lost returns a description of a part of v that is empty or has another type in the decoded value back. It returns "" if nothing
-// is lost.
+// lost returns a description of a part of v that is empty or has another type in the decoded value. It returns "" if nothing is
+// lost.
 func (c comparison) lost(v, back reflect.Value) string {
 	switch v.Kind() {
 	case reflect.Interface:

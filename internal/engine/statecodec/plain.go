@@ -13,8 +13,8 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// copyable reports whether unsharer can copy everything that decoding stores in a value of t. within lists the types that contain
-// t.
+// copyable reports whether unsharer can copy everything that decoding stores in a value of t. The parameter within lists the types
+// that contain t.
 func copyable(t reflect.Type, within []reflect.Type) bool {
 	if t == timeType {
 		return true
@@ -40,7 +40,7 @@ func copyable(t reflect.Type, within []reflect.Type) bool {
 	return true
 }
 
-// decoded reports whether decoding may set a field, or a field of it.
+// decoded reports whether decoding may set a field, or one of its nested fields.
 func decoded(f reflect.StructField) bool {
 	return f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct
 }

@@ -44,7 +44,7 @@ var errForeign = errors.New("another producer has written this record to the top
 // to the snapshot's cut, and emits the later ones itself.
 type lineage struct {
 	job string
-	// before maps each earlier job to the cut up to which its records are read.
+	// The field before maps each earlier job to the cut up to which its records are read.
 	before map[string]uint64
 	// state stores those cuts and this job's newest cut, under keys made by originKey.
 	state *state.Broadcast[string, int64]

@@ -17,7 +17,7 @@ import (
 // Topic is a topic between two parts of a job. It has the methods of holdfast.ThroughTopic.
 type Topic interface {
 	Name() string
-	// Source reads the topic from its first record. Once ended returns true, the source stops at the end of the topic.
+	// Source reads the topic from its first record. Once the function ended returns true, the source stops at the end of the topic.
 	Source(parallelism func() int, ended func() bool) source.Source
 	// Sink writes all records of a key to one partition.
 	Sink(sink.DeliveryGuarantee) sink.Sink
@@ -81,8 +81,8 @@ func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Wr
 	return t.sink().Open(ctx, options)
 }
 
-// NoteEnds finds the parts of the job that have ended, so that the sources which read their topics can end too. soon reports that
-// a part is about to end.
+// NoteEnds finds the parts of the job that have ended, so that the sources which read their topics can end too. The result soon
+// reports that a part is about to end.
 func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 	for _, n := range g.Nodes {
 		to, ok := n.SinkConnector().(*topicSink)

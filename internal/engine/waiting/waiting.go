@@ -230,8 +230,8 @@ func (q *queue) forgetPastTimers() error {
 	}
 }
 
-// next returns the map key of the first record if that record may be released, and otherwise "". forced is set if the record is
-// released although an earlier timer is still pending.
+// next returns the map key of the first record if that record may be released, and otherwise "". The result forced is set if the
+// record is released although an earlier timer is still pending.
 func (q *queue) next() (e workingcopy.Entry, key string, forced bool, err error) {
 	e, timers, records, err := q.sorted()
 	switch {

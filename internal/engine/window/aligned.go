@@ -29,7 +29,7 @@ func (w Window) GivenUp(watermark, lateness int64) bool {
 	return watermark >= Later(w.MaxTime(), lateness)
 }
 
-// Later returns at + duration, or the end of time if the sum overflows.
+// Later returns the sum of a time and a duration, or the end of time if the sum overflows.
 func Later(at, duration int64) int64 {
 	if at > math.MaxInt64-duration {
 		return math.MaxInt64
@@ -46,12 +46,12 @@ type Aligned struct {
 	zone *time.Location
 	// months is the length of a calendar window in months, or 0.
 	months time.Month
-	// slice and window cache the results of the last lookups.
+	// The fields slice and window cache the results of the last lookups.
 	slice, window Window
 }
 
-// NewAligned returns windows of the given size that start every slide, counted from 1970 plus offset. If zone is not nil, they
-// follow its local time instead of UTC.
+// NewAligned returns windows of the given size that start at intervals of the given slide, counted from 1970 plus the offset. If
+// zone is not nil, they follow its local time instead of UTC.
 func NewAligned(size, slide, offset time.Duration, zone *time.Location) (*Aligned, error) {
 	a := &Aligned{size: size.Milliseconds(), slide: slide.Milliseconds(), offset: offset.Milliseconds(), zone: zone}
 	switch {

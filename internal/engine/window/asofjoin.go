@@ -249,7 +249,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 	return j.giveUp(at)
 }
 
-// joinAll joins the waiting values in a range of time. If again is set, it also joins the values that have already been joined.
+// joinAll joins the waiting values in a range of time. If the flag again is set, it also joins the values that have already been
+// joined.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, out *chain.Collector[OUT]) error {
 	values, err := j.waiting.between(from, to)
 	if err != nil {
@@ -284,8 +285,8 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) keepJoined(w timed[L]) error {
 	return errors.Join(j.waiting.remove(w.at, w.n), j.waiting.put(w.at, w.n|flagged, w.v), j.time.Set(slot.DataTime, w.at, true))
 }
 
-// emit joins one value. joined is set if the value has been joined before, and revises is set if the result may replace an earlier
-// one.
+// emit joins one value. The flag joined is set if the value has been joined before, and the flag revises is set if the result may
+// replace an earlier one.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool, out *chain.Collector[OUT]) error {
 	row, err := j.rowAt(w.at)
 	if err != nil || row == nil && !j.join.LeftOuter {

@@ -34,17 +34,19 @@ func (k windowKind) fields() int {
 	return map[windowKind]int{byTime: 1, bySession: sessionFields, byCount: 4}[k]
 }
 
-// Sliding returns windows of a size that start every slide. With processing set they follow the clock, not event time.
+// Sliding returns windows of the given size that start at intervals of the given slide. If the flag processing is set, they follow
+// the clock instead of event time.
 func Sliding(size, slide time.Duration, processing bool) Assigner {
 	return Assigner{size: size, slide: slide, processing: processing}
 }
 
-// Sessions returns windows that end when a key has had no value for gap.
+// Sessions returns windows that end when a key has had no value for the given gap.
 func Sessions(gap time.Duration, processing bool) Assigner {
 	return Assigner{kind: bySession, size: gap, processing: processing}
 }
 
-// Counted returns count windows. After every slide values of a key, a window covers that key's last size values.
+// Counted returns count windows. The parameter size is how many of a key's newest values a window covers, and the parameter slide
+// is the number of values between two windows.
 func Counted(size, slide int) Assigner {
 	return Assigner{kind: byCount, counted: int64(size), interval: int64(slide)}
 }

@@ -69,7 +69,7 @@ func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	return err
 }
 
-// accumulate appends the accumulator old to dst, with the current record added.
+// accumulate adds the current record to the old accumulator, and appends the result to dst.
 func (o *openWindows[T, V]) accumulate(dst, old []byte, v T, place int64) ([]byte, error) {
 	switch {
 	case o.combined == nil:

@@ -16,7 +16,8 @@ import (
 type Contents[T, V any] interface {
 	// Open is called once in each attempt, before the first value. typ names the type of accumulators.
 	Open(op *chain.Operator) (typ string, err error)
-	// Accumulate appends the accumulator old, with v added, to dst. old is nil for the first value, and may share memory with dst.
+	// Accumulate adds v to the old accumulator, and appends the result to dst. The old accumulator is nil for the first value, and
+	// may share memory with dst.
 	Accumulate(dst, old []byte, v T, place int64) ([]byte, error)
 	// Merge appends the combined accumulator of several parts to dst.
 	Merge(dst []byte, parts []Part) ([]byte, error)
@@ -54,7 +55,7 @@ func withInputs(parts []Part, inputs []provisional.Input) []Part {
 	return all
 }
 
-// include merges the accumulator old with the accumulator of a value that was set aside, and appends the result.
+// include merges the old accumulator with the accumulator of a value that was set aside, and appends the result.
 func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in provisional.Input) ([]byte, error) {
 	if old == nil {
 		return append(dst, in.Data...), nil
@@ -66,8 +67,8 @@ func include(merge func([]byte, []Part) ([]byte, error), dst, old []byte, in pro
 type Aggregated[T, ACC, OUT any] struct {
 	Fn    aggregate.Function[T, ACC, OUT]
 	codec statecodec.Codec[ACC]
-	// values is set if provisional inputs are stored as values instead of accumulators. A program whose windows never merge may
-	// have a Merge that does nothing.
+	// The field values is set if provisional inputs are stored as values instead of accumulators. A program whose windows never
+	// merge may have a Merge that does nothing.
 	values *statecodec.Codec[T]
 }
 
@@ -242,7 +243,7 @@ func (r *Reduced[T]) Drop(int64, int64) error { return nil }
 // Listed keeps the values one by one. The accumulator counts them.
 type Listed[T any] struct{ values *timeline[T] }
 
-// ElementsState has the values of windows whose function sees them all.
+// ElementsState names the state that holds the individual values of windows whose function gets all values.
 const ElementsState = "window-values"
 
 // Open implements Contents.

@@ -24,7 +24,7 @@ type intervalJoin[K, L, R, OUT any] struct {
 	time         *chain.TimerService
 	left         *timeline[L]
 	right        *timeline[R]
-	// alone holds the left values of a left join that have no partner yet. Only its keys are used.
+	// The state alone holds the left values of a left join that have no partner yet. Only its keys are used.
 	alone  *timeline[bool]
 	strict bool
 	// leftSpan and rightSpan are how long after its own time a value expires.
@@ -40,7 +40,8 @@ type intervalJoin[K, L, R, OUT any] struct {
 // givenUpIn is the number of steps in which the values of one interval are discarded.
 const givenUpIn = 8
 
-// NewIntervalJoin returns the function of a join that matches right values from lower to upper after the time of a left value.
+// NewIntervalJoin returns the function of an interval join. A right value matches if its time minus the left value's time is
+// between the lower and the upper bound.
 func NewIntervalJoin[K, L, R, OUT any](g *chain.Graph, uid string, lower, upper time.Duration, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
 	switch {
 	case lower%time.Millisecond != 0 || upper%time.Millisecond != 0:
@@ -89,8 +90,8 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 	return nil
 }
 
-// expireAt sets a timer for the expiry of a value. passed is the time up to which event timers have fired. If the expiry is not
-// after passed, the timer follows data time.
+// expireAt sets a timer for the expiry of a value. The parameter passed is the time up to which event timers have fired. If the
+// expiry is not after that time, the timer follows data time.
 func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	if rest := floorMod(at, j.step); rest != 0 {
 		at += j.step - rest
@@ -172,7 +173,8 @@ func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (
 	return n, j.expireAt(a.at+j.leftSpan, j.time.CurrentWatermark())
 }
 
-// leaveAlone notes that a left value has no partner. If the watermark has passed it, promptly says whether to emit it at the end of the batch.
+// leaveAlone notes that a left value has no partner. If the watermark has passed it, the flag promptly says whether to emit it at
+// the end of the batch.
 func (j *intervalJoin[K, L, R, OUT]) leaveAlone(at int64, n uint64, promptly bool) error {
 	reached := j.time.CurrentWatermark()
 	switch err := j.alone.put(at, n, true); {
@@ -396,7 +398,7 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 }
 
 // expire drops the expired values of one side, and sets the timers for the next values. Most values already have a timer, unless
-// they were kept for data time or the bounds have changed. See expireAt for passed.
+// they were kept for data time or the bounds have changed. See expireAt for the parameter passed.
 func expire[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *timeline[V], span, expired, passed int64) error {
 	from := int64(chain.BeginOfTime)
 	if expired > chain.BeginOfTime+max(span, 0) {

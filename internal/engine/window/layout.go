@@ -55,7 +55,7 @@ func (l *Layout) Parts(typ string, b []byte) (all []Stored, err error) {
 // FirstAfter returns the first window that ends after t. The windows must be neither sessions nor by count.
 func (l *Layout) FirstAfter(t int64) Window { return l.aligned.FirstAfter(t) }
 
-// From returns the sliding or count window that begins at start.
+// From returns the sliding or count window that begins at the given start.
 func (l *Layout) From(start int64) Window {
 	if l.aligned == nil {
 		return Window{start, start + int64(l.definition.Count)}

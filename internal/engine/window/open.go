@@ -31,7 +31,7 @@ type openWindows[T, V any] struct {
 	closedThrough int64
 	every         int64 // ms between early results, or 0 if there are none
 	results       []windowResult[V]
-	// inputs are the provisional values of the windows, and stamps withdraws their results.
+	// The field inputs holds the provisional values of the windows, and the field stamps withdraws their results.
 	inputs *provisional.Inputs
 	stamps *provisional.Results
 	// combined is the accumulator that the current combined record carries, or nil.
@@ -52,8 +52,8 @@ type windowResult[V any] struct {
 type occasion struct {
 	// revision is nil for a first result.
 	revision *Revision
-	// early is set for an early result. optional is set for a revision that the window emits only because of its lateness or early
-	// results.
+	// The flag early is set for an early result. The flag optional is set for a revision that the window emits only because of its
+	// lateness or early results.
 	early, optional bool
 }
 
@@ -111,7 +111,8 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	return o, err
 }
 
-// at returns the time that assigns the current value to its windows. reached returns the newest ms that has fully passed.
+// The method at returns the time that assigns the current value to its windows. The method reached returns the newest ms that has
+// fully passed.
 func (o *openWindows[T, V]) at() int64 {
 	if o.processing {
 		return o.time.CurrentProcessingTime()
@@ -138,7 +139,8 @@ func (o *openWindows[T, V]) horizon() int64 {
 	return data - o.grace
 }
 
-// givenUp reports whether a window has expired by the time at, so that records for it are late. at must not be after the horizon.
+// givenUp reports whether a window has expired by the given time, which makes its records late. That time must not be after the
+// horizon.
 func (o *openWindows[T, V]) givenUp(w Window, at int64) bool {
 	return w.GivenUp(at, o.lateness) || w.MaxTime() <= o.closedThrough
 }
@@ -201,7 +203,7 @@ func (o *openWindows[T, V]) include(p *Part, in provisional.Input) (err error) {
 	return err
 }
 
-// complete emits the result of a time window, unless the window is empty. parts are the window's stored parts.
+// complete emits the result of a time window, unless the window is empty. The parameter parts holds the window's stored parts.
 func (o *openWindows[T, V]) complete(w Window, parts []Part, why occasion) error {
 	inputs, err := o.inputs.Between(w.Start, w.MaxTime())
 	if err != nil || len(parts)+len(inputs) == 0 {

@@ -15,7 +15,7 @@ type operator[K, T, V, OUT any] struct {
 	plan     Plan
 	selector func(T) K
 	// begin creates the parts that belong to one attempt: the contents, which store the values, and the finisher, which emits a
-	// result. function is the program's window function, if there is one; it may have Open and Close.
+	// result. The result function is the program's window function, if there is one; it may have Open and Close.
 	begin func() (c Contents[T, V], finish Finisher[K, V, OUT], function any)
 
 	finish   Finisher[K, V, OUT]
@@ -34,12 +34,13 @@ type Finisher[K, V, OUT any] func(key K, w Window, value V, out *chain.Collector
 type windowsOf[T any] interface {
 	// take adds a value. It returns false if the value is late.
 	take(v T) (inTime bool, err error)
-	// over emits the windows that are complete at the given ms, and drops the parts that are not needed any more. If byData is set,
-	// it only drops parts.
+	// The method over emits the windows that are complete at the given ms, and drops the parts that are not needed any more. If
+	// byData is set, it only drops parts.
 	over(at int64, byData bool) error
 	// revised emits the pending revision that a timer names.
 	revised(window string) error
-	// soFar emits early results of the open windows that have changed. window is the rest of the timer's name after earlyTimers.
+	// soFar emits early results of the open windows that have changed. The parameter window is the rest of the timer's name after
+	// earlyTimers.
 	soFar(window string) error
 }
 
@@ -51,8 +52,8 @@ type eventWindows interface {
 	admits(at int64) bool
 	// hasInputs reports whether a time has provisional inputs, for inputsChanged. Windows that do not care report false.
 	hasInputs(at int64) (bool, error)
-	// inputsChanged updates the results for a timestamp whose provisional inputs have changed. had is set if that timestamp had
-	// provisional inputs before.
+	// inputsChanged updates the results for a timestamp whose provisional inputs have changed. The flag had is set if that
+	// timestamp had provisional inputs before.
 	inputsChanged(at int64, had bool) error
 	// fold adds a provisional input to the accumulators permanently. This changes no result.
 	fold(in provisional.Input) error

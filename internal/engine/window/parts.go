@@ -12,7 +12,7 @@ import (
 type Part struct {
 	// Start and end are the part's range of time, or of value numbers. For a slice, end is 0, because it follows from Start.
 	Start, end int64
-	// first and last are the timestamps of the first and the last value in a block of a count window.
+	// The fields first and last are the timestamps of the first and the last value in a block of a count window.
 	first, last int64
 	// changed is set if no early result has the part's current value. For a session that the watermark has closed, it means that a
 	// revision is pending.
@@ -106,7 +106,7 @@ type StoredParts struct {
 	Op     *chain.Operator
 	Index  int
 	Format PartFormat
-	// replaced are the sessions of the key whose results a revision is to replace. load sets them, and save keeps them.
+	// The field replaced holds the sessions of the key whose results a revision is to replace. Load sets them, and Save keeps them.
 	replaced []Window
 	// The following buffers are reused.
 	parts         []Part

@@ -64,8 +64,9 @@ func (p *Plan) check() error {
 	return nil
 }
 
-// Add adds a window operator. aggregate names what the operator computes, and missing is set if the program has passed no
-// function. begin is called for each attempt. It returns the contents, the finisher, and a function to open and close or nil.
+// Add adds a window operator. The parameter aggregate names what the operator computes, and the flag missing is set if the program
+// has passed no function. The function begin is called for each attempt. It returns the contents, the finisher, and the program's
+// function that must be opened and closed, which may be nil.
 func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool, begin func() (Contents[T, V], Finisher[K, V, OUT], any)) *chain.Stream[OUT] {
 	env := w.Keyed.Base.Graph
 	if err := w.Plan.check(); err != nil {

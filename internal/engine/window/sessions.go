@@ -24,7 +24,7 @@ type sessionWindows[T, V any] struct {
 
 func (p Part) session() Window { return Window{Start: p.Start, End: p.end} }
 
-// alone returns the session of a single value.
+// The method alone returns the session of a single value.
 func (s *sessionWindows[T, V]) alone(at int64) Window {
 	return Window{Start: at, End: Later(at, s.gap)}
 }
@@ -123,7 +123,7 @@ func (s *sessionWindows[T, V]) onlyGrows(newest Window, at, reached int64) bool 
 	return newest.Start <= at && at <= newest.End && newest.MaxTime() > max(reached, s.closedThrough) && s.every == 0 && !s.inputs.Exist()
 }
 
-// supersede notes that some sessions are merged into w. awake is true if one of them already has a timer that w can use.
+// supersede notes that some sessions are merged into w. The result awake is true if one of them already has a timer that w can use.
 func (s *sessionWindows[T, V]) supersede(parts []Part, sessions []Window, w Window, reached int64) (awake bool, err error) {
 	next := s.next(w, reached)
 	for _, was := range sessions {
@@ -262,7 +262,7 @@ func (s *sessionWindows[T, V]) takeReplaced(w Window) (revision *Revision) {
 	return revision
 }
 
-// next returns the first ms after reached at which a session closes or expires.
+// next returns the first ms after the given time at which a session closes or expires.
 func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	if !w.Fires(reached) {
 		return w.MaxTime()
@@ -395,8 +395,8 @@ func (s *sessionWindows[T, V]) soFar(string) error {
 	return s.Save(parts)
 }
 
-// mergeSessions merges a new session with the sessions that it overlaps or touches. Those are the sessions from index first up to,
-// but not including, next. sessions must be sorted, and none may touch another.
+// mergeSessions merges a new session with the sessions that it overlaps or touches. Those are the sessions in the index range
+// [first, next). The given sessions must be sorted, and none may touch another.
 func mergeSessions(sessions []Window, w Window) (joined Window, first, next int) {
 	for first < len(sessions) && sessions[first].End < w.Start {
 		first++

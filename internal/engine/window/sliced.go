@@ -57,7 +57,7 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	return true, err
 }
 
-// partOf finds the part of the slice that begins at start, and adds an empty one if there is none.
+// partOf finds the part of the slice that begins at the given start, and adds an empty one if there is none.
 func (s *slicedWindows[T, V]) partOf(parts []Part, start int64) (_ []Part, i int, found bool) {
 	i, found = slices.BinarySearchFunc(parts, start, func(p Part, start int64) int { return cmp.Compare(p.Start, start) })
 	if !found {
@@ -67,7 +67,7 @@ func (s *slicedWindows[T, V]) partOf(parts []Part, start int64) (_ []Part, i int
 	return parts, i, found
 }
 
-// watch sets the next timer of a slice. last is the slice's last window.
+// watch sets the next timer of a slice. The parameter last is the slice's last window.
 func (s *slicedWindows[T, V]) watch(start int64, last Window, reached int64) error {
 	if last.GivenUp(reached, s.lateness) {
 		return s.keepUntil(s.expiry(last))
@@ -137,8 +137,8 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	return true, err
 }
 
-// again handles the windows that were already complete when a value arrived, but have not expired. Within their allowed lateness,
-// they emit a result immediately. After that, they are revised.
+// The method again handles the windows that were already complete when a value arrived, but have not expired. Within their allowed
+// lateness, they emit a result immediately. After that, they are revised.
 func (s *slicedWindows[T, V]) again(parts []Part, at, reached, horizon int64) (err error) {
 	s.windows.Each(at, func(w Window) bool {
 		switch {
@@ -179,7 +179,7 @@ func (s *slicedWindows[T, V]) replace(parts []Part, w Window, why occasion) erro
 	return s.complete(w, within(parts, w), why)
 }
 
-// within returns the parts that begin in a window.
+// The function within returns the parts that begin in a window.
 func within(parts []Part, w Window) []Part {
 	from := 0
 	for from < len(parts) && parts[from].Start < w.Start {
@@ -205,7 +205,7 @@ func (s *slicedWindows[T, V]) withUnstored(parts []Part) ([]Part, error) {
 	return parts, err
 }
 
-// next returns the first ms after reached at which one of a slice's windows ends, or its last window's lateness expires.
+// next returns the first ms after the given time at which one of a slice's windows ends, or its last window's lateness expires.
 func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 	if w := s.windows.FirstAfter(max(start, reached+1)); w.Start <= start {
 		return w.MaxTime()

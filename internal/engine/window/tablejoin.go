@@ -10,7 +10,8 @@ import (
 )
 
 // NewTableJoin returns the function of a join with the newest row of a table or, with asOf, with the row at the time of each value.
-// value returns the value of a row, or nil if the row deletes its key. merge, if not nil, combines a value with the one that it replaces.
+// The function value returns the value of a row, or nil if the row deletes its key. The function merge, if not nil, combines a
+// value with the one that it replaces.
 func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge func(former, update R) (R, error), join Pairing[L, R, OUT]) Joiner[K, L, ROW, OUT] {
 	if asOf {
 		return &tableJoinAsOf[K, L, ROW, R, OUT]{join: join, value: value, merge: merge}

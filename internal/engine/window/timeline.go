@@ -45,7 +45,7 @@ func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(
 // flagged is a bit in the numbers of values. In a plain table join it marks a revision, and in an as-of join a value that has been joined.
 const flagged = 1 << 63
 
-// append puts a value after the others of its time, and returns its number. flag is 0 or flagged.
+// append puts a value after the others of its time, and returns its number. The parameter flag is 0 or the constant flagged.
 func (l *timeline[V]) append(at int64, flag uint64, v V) (n uint64, err error) {
 	_, places, err := l.places(at, at)
 	if err != nil {
@@ -144,7 +144,7 @@ func (l *timeline[V]) list(from, to int64, inputs []provisional.Input) (values [
 	return values, nil
 }
 
-// each calls visit with the time and the number of the values from one time to another, without decoding them.
+// each calls the function visit with the time and the number of the values from one time to another, without decoding them.
 func (l *timeline[V]) each(from, to int64, visit func(at int64, n uint64) error) error {
 	_, places, err := l.places(from, to)
 	if err != nil {
@@ -168,7 +168,7 @@ func (l *timeline[V]) has(from, to int64) (bool, error) {
 	return len(places) > 0, err
 }
 
-// first returns the earliest timestamp at or after from that has a value.
+// The method first returns the earliest timestamp, at or after the given time, that has a value.
 func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
 	_, places, err := l.places(from, chain.EndOfTime)
 	if err != nil || len(places) == 0 {

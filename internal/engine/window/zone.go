@@ -63,7 +63,7 @@ func (a *Aligned) shows(clock int64) int64 {
 	case current >= old || a.utcOffset(current) == after:
 		return current
 	}
-	// The local clock skipped this time. Search for the instant of the jump, which is after current and no later than old.
+	// The local clock skipped this time. Search for the instant of the jump, which lies in the range (current, old].
 	for old-current > 1 {
 		if middle := current + (old-current)/2; a.utcOffset(middle) == after {
 			old = middle

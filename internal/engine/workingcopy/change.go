@@ -68,7 +68,7 @@ func (c *change) clear() { *c = change{op: statevalue.OpPut} }
 // replaces reports whether the change discards the previous value completely.
 func (c *change) replaces() bool { return c.op == statevalue.OpPut || c.op == statevalue.OpDelete }
 
-// follow merges the later change next into c.
+// follow merges a later change into c.
 func (c *change) follow(s statevalue.State, next *change) {
 	switch {
 	case next.op == 0:
@@ -150,7 +150,7 @@ func firstElements(list []byte) []byte {
 	return list[:n]
 }
 
-// taken removes the operation that next has returned, and reports whether the change is now empty.
+// taken removes the operation that the method next has returned, and reports whether the change is now empty.
 func (c *change) taken(kind statevalue.Kind, op statevalue.Op, operand []byte) bool {
 	switch {
 	case kind == statevalue.List && len(operand) < len(c.operand):

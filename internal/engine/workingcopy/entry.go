@@ -27,8 +27,8 @@ func (e Entry) keyBytes() []byte {
 
 func (e Entry) keySize() int { return len(e.keyBytes()) }
 
-// Value returns the current value. found is false if there is none. The value must not be modified, and is valid until the entry's
-// next change.
+// Value returns the current value. The result found is false if there is none. The value must not be modified, and is valid until
+// the entry's next change.
 func (e Entry) Value() (value []byte, found bool) { return e.valueBytes(), e.found }
 
 func (e Entry) valueBytes() []byte {

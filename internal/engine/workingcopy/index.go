@@ -23,7 +23,7 @@ func newIndex() *index { return &index{slots: make([]slot, minIndex)} }
 
 func hashOf(key []byte) uint32 { return uint32(maphash.Bytes(seed, key)) }
 
-// begin returns the slot at which the search for a hash begins, and next returns the following slot.
+// begin returns the slot at which the search for a hash begins, and the method next returns the following slot.
 func (x *index) begin(hash uint32) uint32 { return hash & uint32(len(x.slots)-1) }
 func (x *index) next(i uint32) uint32     { return (i + 1) & uint32(len(x.slots)-1) }
 

@@ -8,12 +8,12 @@ type line struct {
 	// gen is the generation of the newest change that is not in a frame yet, or 0 if there is none.
 	gen   uint32
 	group uint32
-	// overflow and aside are indexes into the table's pools, or 0 for none.
+	// The fields overflow and aside are indexes into the table's pools, or 0 for none.
 	overflow uint32
 	aside    uint32
 	key      [inlineKey]byte
 	value    [inlineValue]byte
-	keyLen   uint8 // the value beyond means that the key is in the overflow
+	keyLen   uint8 // the constant beyond means that the key is in the overflow
 	valueLen uint8 // and the value
 	found    bool
 	loading  bool
@@ -34,8 +34,8 @@ type overflow struct {
 	detail *detail
 }
 
-// aside holds the sealed version of an entry that has changed again since the seal. That is a value or, for an entry with a detail,
-// a change.
+// An aside holds the sealed version of an entry that has changed again since the seal. That is a value or, for an entry with a
+// detail, a change.
 type aside struct {
 	value  []byte
 	found  bool

@@ -71,8 +71,8 @@ func (o *order) affords(moves int) bool {
 	return !o.outdated
 }
 
-// MapRange returns the keys from first to last, both included, of a map without a TTL that is known and not divided. The result
-// must not be modified, and is valid until the map changes.
+// MapRange returns the keys in the range [first, last] of a map without a TTL that is known and not divided. The result must not be
+// modified, and is valid until the map changes.
 func (e Entry) MapRange(first, last string) []string {
 	d := e.detail()
 	if d.order == nil || d.order.outdated {

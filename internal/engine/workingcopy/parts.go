@@ -19,7 +19,8 @@ type Part struct {
 	page  bool
 	value []byte
 	found bool
-	// whole is set if the part belongs to a value that its entry is waiting for. pieces holds the earlier pieces of that value.
+	// The flag whole is set if the part belongs to a value that its entry is waiting for. The field pieces holds the earlier pieces
+	// of that value.
 	whole  bool
 	pieces []byte
 }
@@ -45,7 +46,8 @@ func (p *Part) collect() error {
 // WantCell asks for the value of a key of a divided map, unless MapKnows it. Once it is answered, Learn keeps it.
 func (e Entry) WantCell(key string) *Part { return e.wantPart([]byte(key), false) }
 
-// WantPage asks for the page of a divided list or map that starts at next, or for the first page if next is nil.
+// WantPage asks for the page of a divided list or map that starts at the given position, or for the first page if the position is
+// nil.
 func (e Entry) WantPage(next []byte) *Part { return e.wantPart(next, true) }
 
 func (e Entry) wantPart(part []byte, page bool) *Part {

@@ -36,7 +36,7 @@ type detail struct {
 	pending change
 	// divided is set if the host stores the value in parts.
 	divided bool
-	// cells holds the content of a known map, or the cached entries of a divided map. size is the size of its encoding.
+	// cells holds the content of a known map, or the cached entries of a divided map. The field size is the size of its encoding.
 	cells map[string]cell
 	size  int
 	order *order

@@ -17,12 +17,12 @@ type Table struct {
 	touched uint32
 	dirty   []*line
 	sealed  []*line
-	// rules is nil if the table holds plain values. blind is set if keys are not prefetched.
+	// rules is nil if the table holds plain values. The flag blind is set if keys are not prefetched.
 	rules *Rules
 	blind bool
 }
 
-// of returns the index of a key group.
+// The method of returns the index of a key group.
 func (t *Table) of(group uint32) *index {
 	if group == t.lastGroup {
 		return t.last
@@ -36,8 +36,8 @@ func (t *Table) of(group uint32) *index {
 	return x
 }
 
-// Entry returns the entry of a key. If the copy lacks the key, a loading entry is created and added to the next Get, unless the table is
-// blind. group is 0 unless the store is co-partitioned.
+// Entry returns the entry of a key. If the copy lacks the key, a loading entry is created and added to the next Get, unless the
+// table is blind. The group is 0 unless the store is co-partitioned.
 func (t *Table) Entry(group uint32, key []byte) Entry {
 	return t.entry(group, hashOf(key), key)
 }
@@ -45,8 +45,8 @@ func (t *Table) Entry(group uint32, key []byte) Entry {
 // warmKeys is how many keys Entries looks for at a time.
 const warmKeys = 64
 
-// Entries is like Entry for many keys, which are concatenated and end at the offsets in ends. The entry of key i goes to found[i*stride].
-// groups is nil unless the store is co-partitioned.
+// Entries is like Entry for many keys, which are concatenated and end at the offsets in the list ends. The entry of key i goes to
+// found[i*stride]. The parameter groups is nil unless the store is co-partitioned.
 func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry, stride int) {
 	for from, begin := 0, 0; from < len(ends); {
 		to, group := min(from+warmKeys, len(ends)), uint32(0)
@@ -64,7 +64,7 @@ func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry,
 	}
 }
 
-// some is like Entries, for at most warmKeys keys of one group, starting at offset begin.
+// The method some is like Entries, for at most warmKeys keys of one group, starting at the given offset.
 //
 // It first touches the slots of all keys, and then the lines that they point to, so that the CPU's cache misses overlap. The loops
 // are kept as short as possible, because the CPU looks only a few hundred instructions ahead.

@@ -16,8 +16,8 @@ type timerChange struct {
 	number int // ofHost for a timer that came from the host
 	group  uint32
 	set    bool
-	// void is set if the timer fired before the change was flushed. repeats is set if, in a run, this change also represents older
-	// changes of the same timer.
+	// The flag void is set if the timer fired before the change was flushed. The flag repeats is set if, in a run, this change also
+	// represents older changes of the same timer.
 	void, repeats bool
 }
 
@@ -35,8 +35,8 @@ type timerRun struct {
 // fewTimers is the number of timers below which prefetching their state is not worthwhile.
 const fewTimers = 16
 
-// newTimerRun returns a run with the newest change of each timer. changes must be sorted by number. The timers' bytes are copied,
-// so that they are in order in memory too.
+// newTimerRun returns a run with the newest change of each timer. The changes must be sorted by number. The timers' bytes are
+// copied, so that they are in order in memory too.
 func (s *Store) newTimerRun(changes []timerChange) *timerRun {
 	order := keysort.Order(&s.timerOrder, len(changes), func(i uint32) string { return changes[i].raw },
 		func(i, j uint32) int { return cmp.Compare(changes[i].group, changes[j].group) })
@@ -98,7 +98,8 @@ func (h *timerRuns) add(run *timerRun) {
 	}
 }
 
-// pop removes the earliest timer from all runs, and returns its newest change. alone is true if the timer had no other change.
+// pop removes the earliest timer from all runs, and returns its newest change. The result alone is true if the timer had no other
+// change.
 func (h *timerRuns) pop() (newest timerChange, alone bool) {
 	newest = h.next()
 	alone = !newest.repeats

@@ -17,26 +17,27 @@ import (
 type Timers struct {
 	store *Store
 	id    uint32
-	// Changes are numbered, and first is the number of changes[0]. The changes before framed are in frames, those before taken are
-	// in frames or in outgoing, and those before sealed are sealed.
+	// Changes are numbered, and the field first is the number of changes[0]. The other fields are change numbers too: changes below
+	// `framed` are in frames, changes below `taken` are in frames or in the list outgoing, and changes below `sealed` are sealed.
 	changes                      []timerChange
 	first, framed, taken, sealed int
 	outgoing                     []timerChange
-	// sent records which frames carry the changes before framed.
+	// The field sent records which frames carry the changes that are already in frames.
 	sent []timersSent
 
-	// reached is the time up to which timers are due. After that time, hostNext is a lower bound for the host's timers that are not
-	// in changes, and ownNext is a lower bound for the timers in changes.
+	// The field reached is the time up to which timers are due. After that time, hostNext is a lower bound for the host's timers
+	// that are not in the log of changes, and ownNext is a lower bound for the timers in that log.
 	reached, hostNext, ownNext int64
-	// runs holds the due timers, from changes and from page, which is the host's last answer. asks is set if the host may have more
-	// due timers.
+	// The field runs holds the due timers. They come from the log of changes and from the field page, which is the host's last
+	// answer. The flag asks is set if the host may have more due timers.
 	runs timerRuns
 	page *timerRun
 	asks bool
-	// fresh holds changes for times that were already reached, and that are not in a run yet. least is the earliest of them.
+	// The field fresh holds changes for times that were already reached, and that are not in a run yet. The field least is the
+	// earliest of them.
 	fresh []timerChange
 	least Timer
-	// after is the last timer that was due. The host is asked only for later timers.
+	// The field after is the last timer that was due. The host is asked only for later timers.
 	after string
 }
 
@@ -271,8 +272,8 @@ func (f *frameBuilder) takeTimers(t *Timers) bool {
 	}
 }
 
-// takeMoreTimers fills outgoing with the newest change of each timer, among the changes that may be flushed now. It returns false
-// if there are none.
+// takeMoreTimers fills the list outgoing with the newest change of each timer, among the changes that may be flushed now. It
+// returns false if there are none.
 func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
 	limit := t.end()
 	if t.store.sealedGen != 0 {

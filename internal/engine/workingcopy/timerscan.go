@@ -14,7 +14,7 @@ type TimerScan struct {
 	done  bool
 }
 
-// Scan begins a scan that calls visit with each timer.
+// Scan begins a scan that calls the function visit with each timer.
 func (t *Timers) Scan(visit func(Timer)) *TimerScan { return &TimerScan{of: t, visit: visit} }
 
 // Done reports whether the last page has been read.

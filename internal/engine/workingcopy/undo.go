@@ -9,11 +9,12 @@ type journal struct {
 	bytes   []byte // the previous values, concatenated
 }
 
-// before is an entry as it was before a change.
+// The type before describes an entry as it was before a change.
 type before struct {
 	entry Entry
 	found bool
-	// value locates the previous value in the journal's bytes, and operand locates the operand of the pending change.
+	// The field value locates the previous value in the journal's bytes, and the field operand locates the operand of the pending
+	// change.
 	value, operand span
 	// detail is a shallow copy of the entry's detail. It shares the bytes and maps, so changes to those have to be undone
 	// separately.
@@ -134,7 +135,7 @@ func putBack[V any](m map[string]V, key string, value V, had bool) {
 	}
 }
 
-// timerBefore records that a timer change was added, and the length of fresh before that.
+// timerBefore records that a timer change was added, and the length that the list fresh had before.
 type timerBefore struct {
 	timers *Timers
 	fresh  int

@@ -63,7 +63,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	return nil
 }
 
-// over reports whether the single value of a known entry has expired.
+// The method over reports whether the single value of a known entry has expired.
 func (e Entry) over() bool {
 	t := e.table.rules.State
 	if t.Kind != statevalue.Value || t.TTLMs == 0 || !e.found {

@@ -9,7 +9,8 @@ import (
 // ConnectTypes returns the conversion of a type of Kafka Connect from its plain JSON, or nil.
 type ConnectTypes func(kind, name string, parameters map[string]string) rows.Normalizer
 
-// converted applies the conversion of the writer's type in Kafka Connect, if there is one, to what plain appends.
+// converted wraps the decoder plain. If the writer's type has a conversion in Kafka Connect, it applies that conversion to the
+// decoder's output.
 func (d *decoder) converted(w *node, plain decode) decode {
 	if d.connect == nil {
 		return plain

@@ -33,7 +33,7 @@ type decoder struct {
 // Avro's rules of resolution. A value that cannot be resolved is a *rows.Mismatch.
 func (s *Schema) Decoder(reader *Schema) rows.Transcoder { return s.ConnectDecoder(reader, nil) }
 
-// ConnectDecoder is like Decoder, but also converts the types of Kafka Connect for which connect has a conversion.
+// ConnectDecoder is like Decoder, but also converts the types of Kafka Connect for which the parameter connect has a conversion.
 func (s *Schema) ConnectDecoder(reader *Schema, connect ConnectTypes) rows.Transcoder {
 	d := &decoder{records: map[[2]*node]*decode{}, connect: connect}
 	root, target := s.root, cmp.Or(reader, s).root

@@ -11,7 +11,7 @@ import (
 // defaults encodes the default values of fields. A default may use the defaults of its own fields, so the work is bounded.
 type defaults struct{ steps int }
 
-// of returns the encoded default of field i.
+// The method of returns the encoded default of field i.
 func (d *defaults) of(record *node, i int) ([]byte, bool) {
 	if !record.Fields[i].HasDefault {
 		return nil, false

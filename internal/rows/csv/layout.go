@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
 
-// searched is the number of records among which the header and the delimiter are searched.
+// The constant searched is how many records are examined to find the header and the delimiter.
 const searched = 100
 
 // record is a record at the start of a file.
@@ -146,7 +146,7 @@ func (f *Format) rate(l *layout) {
 	}
 }
 
-// mostCommon returns the measure that most records have, and their number. Of equally common ones it takes the first.
+// mostCommon returns the measure that most records have, and their number. If several are equally common, it takes the first.
 func mostCommon(records []record, measure func(record) int) (common, count int) {
 	counts := map[int]int{}
 	for _, r := range records {

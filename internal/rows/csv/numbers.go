@@ -124,7 +124,7 @@ func (style numberStyle) respell(s string) (string, error) {
 	return "", errOtherSeparator
 }
 
-// shape counts the digits around the separator of a number such as -12.50. For any other spelling, whole is 0.
+// shape counts the digits around the separator of a number such as -12.50. For any other spelling, the count of whole digits is 0.
 func shape(text []byte, separator byte) (whole, fraction int) {
 	if text[0] == '-' {
 		text = text[1:]

@@ -51,7 +51,7 @@ func (r *reader) learnQuoting(header, body []byte, eof bool) {
 	r.noQuotes, r.doubtsQuotes = hasStray, !hasStray
 }
 
-// quotingOf classifies the first record of the text, for which split has just returned n and err.
+// quotingOf classifies the first record of the text, for which the method split has just returned n and err.
 func (r *reader) quotingOf(text []byte, eof bool, n int, err error) quoting {
 	length, next := textfile.FirstLine(text, eof)
 	line := text[:length]

@@ -187,8 +187,8 @@ func (r *reader) chooseColumns(names []string) error {
 	return err
 }
 
-// unused returns a unique name for a column. As in DuckDB, the second column named a becomes a_1. taken counts the uses of each
-// name.
+// unused returns a unique name for a column. As in DuckDB, the second column named a becomes a_1. The map taken counts the uses of
+// each name.
 func unused(name string, taken map[string]int) string {
 	for taken[name]++; taken[name] > 1; taken[name]++ {
 		name = fmt.Sprint(name, "_", taken[name]-1)

@@ -110,7 +110,8 @@ func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
 	return append(u.appendTime(append(dst, `,"time":`...), v[3], v[4]), '}'), nil
 }
 
-// appendRow appends a row without its placeholders, and calls lost, unless it is nil, with the column of each.
+// appendRow appends a row without its placeholders, and calls the function lost, unless it is nil, with the column of each
+// placeholder.
 func (u *Unwrapper) appendRow(dst []byte, row rows.Value, lost func(column string)) ([]byte, error) {
 	if row.IsNull() {
 		return append(dst, "null"...), nil

@@ -39,13 +39,14 @@ type speller struct {
 type name struct {
 	text  string
 	label []byte
-	// exact is the name of the field if that is spelled differently. within is the field's type if its values have names too.
+	// The field exact is the name of the field if that is spelled differently. The field within is the field's type if its values
+	// have names too.
 	exact  *name
 	within *rows.Type
 	// constant is the index of the constant of this name, or -1.
 	constant int
-	// next is the name that last followed this one. seen is the last object that had this name, and taken is the last object that
-	// got it by respelling.
+	// The field next is the name that last followed this one. The field seen is the last object that had this name, and the field
+	// taken is the last object that got it by respelling.
 	next        *name
 	seen, taken int
 }

@@ -53,7 +53,7 @@ func Split(properties map[string]string) (format, kafka map[string]string) {
 	return format, kafka
 }
 
-// fill fills the struct whole, which embeds s, from the properties.
+// fill fills the outer struct, which embeds s, from the properties.
 func (s *Settings) fill(properties map[string]string, whole any) error {
 	if err := settings.Pick(properties, s); err != nil {
 		return err

@@ -61,7 +61,7 @@ type Decoder struct {
 	converter  *rows.Converter
 }
 
-// part decodes keys or values. Without plain and schemas, the bytes stay as they are.
+// part decodes keys or values. If the fields plain and schemas are both unset, the bytes stay as they are.
 type part struct {
 	plain   rows.Transcoder
 	schemas *schemaCache
@@ -86,7 +86,8 @@ func (s *Source) NewDecoder(env registry.Env) *Decoder {
 	return d
 }
 
-// NoticeWith makes Decode call notice once for each column whose value a new row lacks, and for the types whose values Debezium changes.
+// NoticeWith makes Decode call the function notice once for each column whose value a new row lacks, and for the types whose values
+// Debezium changes.
 func (d *Decoder) NoticeWith(notice func(kind, text string)) {
 	const mostColumns = 100
 	if d.unwrapper == nil || notice == nil {

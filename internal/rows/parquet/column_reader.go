@@ -24,7 +24,7 @@ type columnReader struct {
 	size   int // the size of a value, or 0 for BYTE_ARRAY
 
 	codec                    format.CompressionCodec
-	offset, end              int64 // the file offsets of the bytes after ahead, and of the chunk's end
+	offset, end              int64 // the file offsets of the first byte that has not been read ahead, and of the chunk's end
 	ahead                    input
 	buffer, page, scratch    []byte
 	inChunk, inPage          int64 // entries left after the page, and in it
@@ -110,7 +110,7 @@ func (c *columnReader) nextPage() bool {
 	return true
 }
 
-// fetch extends ahead to at least n bytes. The chunk's end is only a hint, because old writers got it wrong.
+// fetch extends the read-ahead buffer to at least n bytes. The chunk's end is only a hint, because old writers got it wrong.
 func (c *columnReader) fetch(n int) {
 	missing, left := int64(n-len(c.ahead)), c.reader.file.Size-c.offset
 	if missing <= 0 {
@@ -157,7 +157,8 @@ func (c *columnReader) unpacked(packed []byte, size int32) input {
 	return c.page
 }
 
-// entries are the values of a dictionary. bounds has the start and the end of each in data, with four bytes for each number.
+// entries are the values of a dictionary. The field bounds has the start and the end of each value in the field data, with four
+// bytes for each number.
 type entries struct{ data, bounds []byte }
 
 func (c *columnReader) readDictionary(h *format.PageHeader, packed []byte) {

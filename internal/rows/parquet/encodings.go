@@ -9,7 +9,7 @@ import (
 
 // The decoders return one value at a time, so a huge count in a damaged page allocates no memory.
 
-// bitsAt returns width bits from the given bit of b, lowest first.
+// bitsAt returns a number of the given width from b, starting at the given bit, lowest bit first.
 func bitsAt(b []byte, bit, width uint) uint64 {
 	if bit/8+8 <= uint(len(b)) && width <= 56 {
 		return binary.LittleEndian.Uint64(b[bit/8:]) >> (bit % 8) & (1<<width - 1)
@@ -39,7 +39,7 @@ func (h *hybrid) next() int {
 	return h.value
 }
 
-// unpack sets value and repeats.
+// unpack sets the fields value and repeats.
 func (h *hybrid) unpack() {
 	if h.width == 0 {
 		h.repeats = math.MaxUint64

@@ -93,7 +93,7 @@ func (r *reader) makeRoom(row, value []byte) bool {
 	return true
 }
 
-// must aborts the reader if err is not nil. It is for errors that are not the file's fault.
+// The method must aborts the reader if err is not nil. It is for errors that are not the file's fault.
 func must(err error) {
 	if err != nil {
 		panic(outage{err})

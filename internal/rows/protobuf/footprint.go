@@ -10,7 +10,7 @@ import (
 const (
 	// messageBytes and valueBytes are about what dynamicpb takes for a message and for any other value.
 	messageBytes, valueBytes = 500, 50
-	// harmless is the size up to which no payload can take much memory.
+	// The constant harmless is the size up to which no payload can take much memory.
 	harmless = 64 << 10
 )
 

@@ -102,7 +102,7 @@ func (c *Client) Latest(ctx context.Context, subject string) (uint32, error) {
 	return d.ID, err
 }
 
-// Find returns the id of a schema in a subject. With register, it adds the schema if the subject lacks it.
+// Find returns the id of a schema in a subject. If the flag register is set, it adds the schema if the subject lacks it.
 func (c *Client) Find(ctx context.Context, subject, schemaType, text string, register bool) (uint32, error) {
 	path := subjectPath(subject)
 	if register {

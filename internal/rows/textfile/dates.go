@@ -65,7 +65,8 @@ func monthNamed(name string) int {
 	return 0
 }
 
-// ISO returns a date or time of the given kind in the spelling of ISO 8601, or else unchanged. found is the result of DateOrderOf for its column.
+// ISO returns a date or time of the given kind in the spelling of ISO 8601, or else unchanged. The parameter found is the result of
+// DateOrderOf for its column.
 func (d DateSettings) ISO(s string, kind rows.Kind, found string) (string, error) {
 	if kind == rows.Time {
 		return isoClock(s), nil

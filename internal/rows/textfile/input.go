@@ -98,7 +98,7 @@ func (in *Input) grow(size int) ([]byte, error) {
 	return in.buffer[:fill], nil
 }
 
-// beyond returns how many more bytes to read, given the number of bytes of a large record that are already read.
+// The function beyond returns how many more bytes to read, given the number of bytes of a large record that are already read.
 func beyond(known int) int { return max(blockSize, known/8) }
 
 // Shrink gives back the memory of a large record that has been consumed. If it reports true, the caller must drop its own buffers too.

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// now is the time of every call, except in the checks of kinds, which are the only ones with a TTL.
+// The constant now is the time of every call, except in the checks of kinds, which are the only checks with a TTL.
 const now = 1_000_000
 
 // batch makes sections.

@@ -146,7 +146,7 @@ func (o *oracle) expect(t T, st backend.State, when string) {
 	}
 }
 
-// expectGet asks a state for every key that any state has.
+// expectGet looks up, in one state, every key that any of the states contains.
 func (o *oracle) expectGet(t T, st backend.State, state uint32, when string) {
 	t.Helper()
 	byGroup := map[int64]map[string]bool{}

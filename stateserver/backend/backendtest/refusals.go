@@ -47,7 +47,7 @@ func refusals() []refusal {
 	}
 }
 
-// keyIn finds a key of the key groups [from, to) of 16.
+// keyIn finds a key in the key groups [from, to), out of 16 groups.
 func keyIn(from, to uint32) string {
 	for c := byte('a'); ; c++ {
 		if g := keyedstate.KeyGroup([]byte{c}, 16); g >= from && g < to {

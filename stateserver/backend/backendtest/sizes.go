@@ -40,9 +40,8 @@ func (o *oracle) expectSizes(t T, st backend.State, when string) (all int64) {
 	return all
 }
 
-// checkSizes compares reported sizes with real ones, for states that are too large to be counted at every
-// checkpoint: one with long values beside one with short ones, after entries are written again and deleted,
-// and after a restore.
+// checkSizes compares reported sizes with real ones, for states that are too large to be counted at every checkpoint. It checks a
+// state with long values next to a state with short ones, then again after entries are rewritten and deleted, and after a restore.
 func checkSizes(t T, f backend.Factory) {
 	const long, short, keys = 1, 2, 24_000
 	sp := keyedstate.SpaceConfig{End: 64, NumGroups: 64, MaxKeyBytes: 64, MaxValueBytes: 4096, States: []keyedstate.StateConfig{{ID: long}, {ID: short}}}
@@ -90,8 +89,8 @@ func checkSizes(t T, f backend.Factory) {
 	}
 }
 
-// checkLengthsAfterRestore checks that a list which is nearly as long as a value may be cannot pass that
-// limit in a state that was restored or loaded.
+// checkLengthsAfterRestore checks that a list which is close to the size limit of a value cannot exceed that limit in a state that
+// was restored or loaded.
 func checkLengthsAfterRestore(t T, f backend.Factory) {
 	const list = 1
 	sp := keyedstate.SpaceConfig{End: 4, NumGroups: 4, MaxKeyBytes: 64, MaxValueBytes: 4096, States: []keyedstate.StateConfig{{ID: list, Kind: keyedstate.KindList}}}

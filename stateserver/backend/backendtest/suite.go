@@ -172,7 +172,7 @@ func (n *node) close() {
 	}
 }
 
-// left lists the files below a directory.
+// The function left lists the files that remain below a directory.
 func left(t T, dir string) []string {
 	t.Helper()
 	var out []string

@@ -57,7 +57,7 @@ func checkTimers(t T, f backend.Factory) {
 	}
 }
 
-// randomTimers sets timers before and after 1970 and deletes some that there are.
+// randomTimers sets timers before and after 1970 and deletes some existing ones.
 func randomTimers(r *rand.Rand, o *oracle, ops int) *batch {
 	b, there := &batch{}, o.entries()
 	for range ops {

@@ -161,7 +161,8 @@ func (s *Store) work() {
 	}
 }
 
-// mostWanted returns the next file to download, or nil. later reports whether files wait for another try. The caller holds mu.
+// mostWanted returns the next file to download, or nil. The result later reports whether files wait for another try. The caller
+// holds mu.
 func (s *Store) mostWanted() (best *File, later bool) {
 	now := time.Now()
 	for _, e := range s.entries {

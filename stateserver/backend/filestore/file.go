@@ -59,13 +59,13 @@ type File struct {
 	s    *Store
 	size int64
 	need Need
-	// own is the user's path of the file, or "" if only the store has it.
+	// The field own is the path of the user's own copy of the file, or "" if only the store has a copy.
 	own string
 	// e is nil until the file is uploaded. At least one of the handles names a file that is in the storage.
 	e       *entry
 	handles []*holdfastv1.StateHandle
 	sources Sources
-	// lacking has the time until which a peer is not asked for this file.
+	// The field lacking holds, for each peer that lacks this file, the time until which it is not asked again.
 	lacking      map[string]time.Time
 	refusedSince time.Time
 	lost         error
@@ -113,7 +113,7 @@ func (f *File) Disown() {
 	f.closeDescriptors()
 }
 
-// Want has a named file downloaded in the background, whenever it is missing and the disk has room.
+// Want requests that a named file be downloaded in the background, whenever it is missing and the disk has room.
 func (f *File) Want(need Need) {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -160,7 +160,7 @@ func (f *File) Suspect() bool {
 	return f.e != nil && f.e.suspect
 }
 
-// Lost returns the ErrLost that a read or download has met, or nil.
+// Lost returns the ErrLost that a read or download has encountered, or nil.
 func (f *File) Lost() error {
 	f.s.mu.Lock()
 	defer f.s.mu.Unlock()
@@ -177,7 +177,7 @@ const (
 // errWrongCopy means that the hash of a peer's copy is wrong.
 var errWrongCopy = errors.New("its copy is damaged")
 
-// fromPeers calls read for each peer that may have the file, and reports whether one call has succeeded.
+// fromPeers calls the function read for each peer that may have the file, and reports whether one call has succeeded.
 func (f *File) fromPeers(ctx context.Context, read func(Peer) error) bool {
 	s := f.s
 	s.mu.Lock()
@@ -223,7 +223,7 @@ func (f *File) readPeer(ctx context.Context, peer Peer, p []byte, offset int64) 
 	return nil
 }
 
-// fromStorage calls read with the first handle whose file exists. Errors: ErrUnavailable, ErrLost and those of ctx.
+// fromStorage calls the function read with the first handle whose file exists. Errors: ErrUnavailable, ErrLost and those of ctx.
 func (f *File) fromStorage(ctx context.Context, read func(Storage, *holdfastv1.StateHandle) error) (err error) {
 	f.s.mu.Lock()
 	from, handles := f.sources.Storage, f.handles

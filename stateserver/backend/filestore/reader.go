@@ -22,7 +22,7 @@ type Reader struct {
 	open func(path string) (Descriptor, error)
 	// local is nil while no descriptor is open.
 	local atomic.Pointer[descriptor]
-	// ahead has bytes from a source that have not been asked for yet.
+	// The field ahead holds bytes that were read from a source before they were needed.
 	ahead atomic.Pointer[window]
 }
 
@@ -36,7 +36,7 @@ type window struct {
 	data   []byte
 }
 
-// NewReader returns a reader that opens copies on the disk with open. It must be closed before the file is released.
+// NewReader returns a reader that opens copies on the disk with the given function. It must be closed before the file is released.
 func (f *File) NewReader(open func(path string) (Descriptor, error)) *Reader {
 	r := &Reader{f: f, open: open}
 	f.s.mu.Lock()
@@ -112,7 +112,7 @@ func (r *Reader) ReadAt(ctx context.Context, p []byte, offset, from, to int64) e
 	return nil
 }
 
-// readLocal reads from the disk. done is false if the file has to be read from a source.
+// readLocal reads from the disk. The result done is false if the file has to be read from a source.
 func (r *Reader) readLocal(p []byte, offset int64) (done bool, err error) {
 	for d := r.local.Load(); ; {
 		if d != nil {

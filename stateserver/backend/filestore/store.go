@@ -54,7 +54,8 @@ type Store struct {
 	running int // download workers
 	// remoteReads is Usage.RemoteReads.
 	remoteReads int64
-	// silent has the time until which a peer is not asked. No peer is asked for ranges until distrustUntil.
+	// The field silent holds, for each unresponsive peer, the time until which it is not asked. No peer is asked for ranges until
+	// distrustUntil.
 	silent        map[string]time.Time
 	distrustUntil time.Time
 }
@@ -63,7 +64,7 @@ type Store struct {
 type entry struct {
 	hash Hash
 	size int64
-	// path is "" unless the file is on the disk. It was put there at arrived.
+	// The field path is "" unless the file is on the disk. The field arrived is when it was put there.
 	path    string
 	arrived time.Time
 	users   map[*File]bool
@@ -176,7 +177,7 @@ func (s *Store) ReadAt(hash Hash, p []byte, offset int64) error {
 	return err
 }
 
-// Evict deletes copies of at least the given size in all, if there are enough (rule F4).
+// Evict deletes copies until it has freed the given number of bytes, or none are left to evict (rule F4).
 func (s *Store) Evict(bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,7 +185,7 @@ func (s *Store) Evict(bytes int64) {
 	s.startWorker() // so that downloads resume when there is room again
 }
 
-// evict is Evict for copies with at most the given need. It reports whether there were enough. The caller holds mu.
+// evict is like Evict, for copies with at most the given need. It reports whether there were enough. The caller holds mu.
 func (s *Store) evict(bytes int64, most Need) bool {
 	type candidate struct {
 		e    *entry
@@ -208,7 +209,8 @@ func (s *Store) evict(bytes int64, most Need) bool {
 }
 
 const (
-	// ackDelay is how long an unused file is kept that no checkpoint names: its ack may not have reached this node's log yet.
+	// ackDelay is how long an unused file is kept although no checkpoint names it, because its ack may not have reached this node's
+	// log yet.
 	ackDelay = 2 * time.Second
 	// syncAge is the age at which a copy is synced. By then most tables are gone, and the kernel has written the others.
 	syncAge = 30 * time.Second
@@ -227,7 +229,7 @@ func (s *Store) Tidy(now time.Time, named map[Hash]bool) {
 	s.sync(now.Add(-syncAge))
 }
 
-// sync gives the copies that arrived before a time the names under which they survive a restart.
+// sync makes durable the copies that arrived before a given time, and gives them the names under which they survive a restart.
 func (s *Store) sync(before time.Time) {
 	var due []*entry
 	isDue := func(e *entry) bool { return filepath.Ext(e.path) == unsynced && e.arrived.Before(before) }

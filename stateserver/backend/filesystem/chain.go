@@ -17,7 +17,7 @@ const (
 	maxMerged = 32
 )
 
-// part is a file of a chain, with the changes of the generations (from, to]. For the full file, from is meaningless.
+// part is a file of a chain, with the changes of the generations (from, to]. For the full file, the field from has no meaning.
 type part struct {
 	handle   *holdfastv1.StateHandle
 	from, to uint32
@@ -27,16 +27,16 @@ type part struct {
 // chain is a snapshot that was written, or restored.
 type chain struct {
 	parts []part
-	// logged is era.logged at its cut.
+	// logged is the value of era.logged at the chain's cut.
 	logged int64
-	// tombs is era.tombs at the cut of its full file.
+	// tombs is the value of era.tombs at the cut of the chain's full file.
 	tombs int64
 }
 
-// to returns the generation that the chain goes up to.
+// The method to returns the last generation that the chain covers.
 func (c *chain) to() uint32 { return c.parts[len(c.parts)-1].to }
 
-// full returns the generation of its full file.
+// The method full returns the generation of the chain's full file.
 func (c *chain) full() uint32 { return c.parts[0].to }
 
 // deltaBytes returns the size of all files but the full one.

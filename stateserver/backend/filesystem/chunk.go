@@ -92,8 +92,8 @@ func (t *table) drop(i int) {
 	t.free = append(t.free, uint16(i))
 }
 
-// each calls f with every entry of a chunk, dead ones and tombstones too, from an
-// offset on, until it returns false. It returns where it stopped.
+// each calls f with every entry of a chunk, dead ones and tombstones too, from an offset on, until f returns false. It returns the
+// offset at which it stopped.
 func (c *chunk) each(from int, f func(off int, e entry) bool) int {
 	for from < c.used {
 		e := entry(c.data[from:])

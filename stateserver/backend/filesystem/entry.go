@@ -13,7 +13,7 @@ const (
 
 	unit = 8
 
-	// tombstone marks the deletion of the key in the generation changed. No slot refers to a tombstone.
+	// tombstone marks the deletion of the key in the generation of the entry's last change. No slot refers to a tombstone.
 	tombstone = 1 << 31
 	// heir is set if a sealed generation may contain the key, so that the next snapshot must record its deletion.
 	heir  = 1 << 30

@@ -5,7 +5,8 @@ const slotBytes = 16
 
 // footprint is the memory that a state takes.
 type footprint struct {
-	// chunks is the size of the chunks of all tables. told is the size that was last passed to resized.
+	// The field chunks is the size of the chunks of all tables. The field told is the size that was last passed to the function
+	// resized.
 	chunks, told int64
 	resized      func(bytes int64) error
 }

@@ -30,7 +30,7 @@ type fileReader struct {
 	count uint64
 	done  bool
 
-	// The entry that next read.
+	// The entry that the method next has read.
 	si         int
 	group      uint32 // the job's number
 	key, value []byte
@@ -206,7 +206,7 @@ func (f *fileReader) nextBlock() error {
 	return nil
 }
 
-// payload takes a record apart. Reading past the end sets short and yields zeros.
+// payload takes a record apart. Reading past the end sets the field short and yields zeros.
 type payload struct {
 	b     []byte
 	short bool

@@ -28,7 +28,7 @@ func (t *table) reclaim(er *era) {
 			t.drop(i)
 			continue
 		}
-		// A chunk that is half alive costs as much to move as it gives.
+		// A chunk that is half alive costs as many bytes to move as it frees.
 		if share := g * 256 / len(c.data); share > most {
 			worst, most = i, share
 		}

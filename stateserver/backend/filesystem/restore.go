@@ -12,7 +12,7 @@ import (
 // restoredGen is the generation of everything that was restored.
 const restoredGen = 1
 
-// checkEvery is how many entries are read between looks at the context.
+// checkEvery is how many entries are read between two checks of the context.
 const checkEvery = 1 << 14
 
 // Restore implements [backend.State]. The restored entries belong to generation 1, which is then sealed, so that the first cut
@@ -67,8 +67,8 @@ func (s *state) restoreFile(ctx context.Context, files backend.Files, h *holdfas
 	}
 }
 
-// presize makes the tables as large as they will be, if keys are spread evenly. A
-// file of size bytes has at most a third as many entries.
+// presize makes the tables as large as they will be, if keys are spread evenly. Each entry takes at least three bytes of the file,
+// which bounds their number.
 func (s *state) presize(entries []int64, size uint64) {
 	for si := range s.states {
 		groups := s.states[si].groups

@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// Scan implements [backend.State]. Tables have no order, so that a page looks at
-// every entry of each key group that it touches.
+// Scan implements [backend.State]. Tables have no order, so reading a page looks at every entry of each key group that it touches.
 func (s *state) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	if s.err != nil {
 		return page, next, false, s.err
@@ -43,8 +42,8 @@ func (s *state) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 	return page, keyedstate.Cursor{KeyGroup: s.cfg.End}, true, nil
 }
 
-// smallestKeys returns the n smallest keys above low, or of all keys if
-// fromStart, sorted. It holds 2n keys in order at most.
+// smallestKeys returns, sorted, the n smallest keys above the key low, or the n smallest of all keys if fromStart is set. It holds
+// at most 2n keys at a time.
 func smallestKeys(t *table, fromStart bool, low []byte, n int) []ref {
 	var picked, smallest []ref
 	var room keysort.Room

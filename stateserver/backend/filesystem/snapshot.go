@@ -33,7 +33,8 @@ func (sn *snapshot) forget() {
 	}
 }
 
-// plan describes what a snapshot writes: a new file with the changes after from, or with everything if keep is empty.
+// plan describes what a snapshot writes: a new file with the changes since the generation in the field from, or with everything if
+// the field keep is empty.
 type plan struct {
 	keep   []part
 	from   uint32
@@ -43,9 +44,9 @@ type plan struct {
 
 func (p *plan) isFull() bool { return len(p.keep) == 0 }
 
-// plan decides what to write on top of base. It writes a full file once the files of changes would reach 1.5 times the state. The
-// bytes written are then at most twice the changes, including the overhead of entries, and a restore reads at most 2.5 times the
-// state.
+// plan decides what to write on top of a base snapshot. It writes a full file once the files of changes would reach 1.5 times the
+// state. The bytes written are then at most twice the changes, including the overhead of entries, and a restore reads at most 2.5
+// times the state.
 func (sn *snapshot) plan(base *backend.Base, incremental bool) plan {
 	s := sn.s
 	s.mu.Lock()
@@ -71,8 +72,8 @@ func (sn *snapshot) plan(base *backend.Base, incremental bool) plan {
 	}
 }
 
-// Write implements [backend.Snapshot]. Until it has succeeded the state keeps all
-// that the cut has, so that it can be called again.
+// Write implements [backend.Snapshot]. Until Write has succeeded, the state keeps every entry of the cut, so that Write can be
+// called again.
 func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backend.Base, incremental bool) ([]*holdfastv1.StateHandle, error) {
 	if sn.written {
 		return nil, fmt.Errorf("write the snapshot of checkpoint %d: it is already written", sn.checkpoint)

@@ -15,8 +15,8 @@ var errClosed = errors.New("the state is closed")
 
 // state implements [backend.State].
 //
-// mu synchronizes the owner's changes with the goroutine of an open snapshot while that collects its entries. Data that a cut has
-// sealed never changes, so that goroutine copies it without mu. Get and Scan change nothing, and take no lock.
+// mu synchronizes the owner's changes with the goroutine of an open snapshot while that goroutine collects its entries. Data that a
+// cut has sealed never changes, so that goroutine copies it without mu. Get and Scan change nothing, and take no lock.
 type state struct {
 	cfg keyedstate.SpaceConfig
 	err error // why the state is unusable
@@ -88,8 +88,8 @@ func (s *state) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []
 	return nil
 }
 
-// getBatch looks up at most warmBatch keys and returns the rest of keys; more is
-// false once dst is full. from is where the values of this Get begin.
+// getBatch looks up at most warmBatch keys and returns the remaining keys. The result more is false once dst is full. The parameter
+// from is the offset at which the values of this Get begin.
 func (s *state) getBatch(si, named int, lengths []uint32, keys []byte, dst *keyedstate.Values, from int, nowMs int64) (rest []byte, more bool, err error) {
 	d, cfg := &s.states[si], &s.cfg.States[si]
 	var hashes [warmBatch]uint64

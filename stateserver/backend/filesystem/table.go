@@ -11,13 +11,13 @@ type era struct {
 	// full is the generation of the full file in the newest completed snapshot. Deletions up to that generation are no longer
 	// needed.
 	full uint32
-	// held is set while an open snapshot has yet to be written: no table may lose an
-	// entry, for Write reads all of them again if it failed.
+	// held is set while an open snapshot has yet to be written. No table may lose an entry then, because Write reads all of them
+	// again if it failed.
 	held bool
-	// logged and tombs are the bytes of first changes in a generation and of
-	// tombstones, since the state was opened.
+	// logged counts the bytes of the first change of each key in each generation, and tombs counts the bytes of tombstones. Both
+	// count from when the state was opened.
 	logged, tombs int64
-	// tombsAtFull is what tombs was at the generation full.
+	// tombsAtFull is the value that the field tombs had at the generation of the full file.
 	tombsAtFull int64
 }
 
@@ -32,7 +32,7 @@ type table struct {
 	bytes   int64      // keys + values
 	used    int        // bytes of the log
 	dead    int        // bytes of dead entries in it
-	rows    bool       // it has had a row of a divided list, map or value
+	rows    bool       // the table has had a row of a divided list, map or value
 	memory  *footprint // of its state
 }
 
@@ -108,7 +108,7 @@ func (t *table) put(er *era, hash uint32, key, value []byte) {
 // valueRoom returns the largest room that a value of n bytes may occupy.
 func valueRoom(n int) int { return 2*n + 32 }
 
-// insert refers to a new entry from the free slot that find returned.
+// insert makes the free slot that the method find returned refer to a new entry.
 func (t *table) insert(slot, hash uint32, r ref) {
 	t.slots[slot] = uint64(hash)<<32 | uint64(r)
 	t.rows = t.rows || keyedstate.IsRow(t.entry(r).key())

@@ -188,8 +188,8 @@ func (s *State) resetBatches() {
 	}
 }
 
-// commit gives the batches to their trees. It first waits for an open cut if a batch could reach a table before that cut is captured:
-// because it may fill the memtable, or because a manual compaction may flush it.
+// commit gives the batches to their trees. It first waits for an open cut if a batch could reach a table before that cut is
+// captured. That can happen if the batch fills the memtable, or if a manual compaction flushes it.
 func (s *State) commit() error {
 	for _, t := range s.trees {
 		if t.batch.Empty() {

@@ -46,11 +46,11 @@ func openTables() int {
 
 // thresholds are the sizes in ../LARGE-STATE.md, which tests lower.
 type thresholds struct {
-	// eagerBytes are downloaded before a restore returns.
+	// eagerBytes is how many bytes are downloaded before a restore returns.
 	eagerBytes int64
 	// earlyBytes is the size from which a table is uploaded early. Pebble makes tables this large only in its lower levels, where they last.
 	earlyBytes int64
-	// smallTreeBytes is the size below which a tree is folded, and sliceBytes how much of it at a time.
+	// smallTreeBytes is the size below which a tree is folded, and sliceBytes is how much of it is folded at a time.
 	smallTreeBytes int64
 	sliceBytes     int
 }

@@ -4,8 +4,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// unseen decides which operations can be written without reading their key. Keys are hashed into slots, each with a few bytes of
-// information that hold for every key in the slot.
+// The type unseen decides which operations can be written without reading their key. Keys are hashed into slots, each with a few
+// bytes of information that hold for every key in the slot.
 type unseen struct {
 	// waiting counts, for each slot, the operations merged since one of its keys was read. A high count forces a read, so that no
 	// key accumulates many operands, all of which a lookup would have to apply.
@@ -15,7 +15,7 @@ type unseen struct {
 
 const (
 	slots = 1 << 14
-	// mostWaiting operations of a slot are merged before a key of it is read.
+	// mostWaiting is how many operations of a slot are merged before one of its keys is read.
 	mostWaiting = 100
 )
 

@@ -148,7 +148,7 @@ func readSmallFiles(dir string) (map[string][]byte, error) {
 	return files, nil
 }
 
-// flushPoll is how often a cut that waits looks whether the state was lost.
+// flushPoll is how often a waiting cut checks whether the state was lost.
 const flushPoll = 50 * time.Millisecond
 
 // await waits for a flush, which a lost state may never finish.
@@ -167,7 +167,7 @@ func (s *State) await(flushed <-chan struct{}) error {
 	}
 }
 
-// nothingLater checks that no table of a cut has a change from after it.
+// nothingLater checks that no table of a cut contains a change that was made after the cut.
 func (t treeCut) nothingLater(inCut map[string]bool) error {
 	levels, err := t.db.SSTables()
 	for _, level := range levels {

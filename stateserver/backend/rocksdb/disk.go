@@ -16,8 +16,8 @@ import (
 )
 
 // disk is the file system of one tree. It never syncs, because working state does not outlive the process, and checkpoints are
-// uploaded. The first failed write below root, as on a full disk, marks the state as lost. Pebble sees that write and later ones
-// succeed, because it would otherwise retry a flush forever or end the process.
+// uploaded. The first failed write below the root directory, as on a full disk, marks the state as lost. Pebble sees that write and
+// later ones succeed, because it would otherwise retry a flush forever or end the process.
 type disk struct {
 	vfs.FS
 	*life
@@ -28,7 +28,7 @@ type disk struct {
 	yield func()
 }
 
-// swallow handles the error of a write to name, and returns the error that Pebble should see.
+// swallow handles the error of a write to the named file, and returns the error that Pebble should see.
 func (d *disk) swallow(name string, err error) error {
 	if err == nil || !strings.HasPrefix(name, d.root) {
 		return err
@@ -204,7 +204,7 @@ func (w *tableWriter) Close() (err error) {
 	return errors.Join(err, w.file.Close())
 }
 
-// nowhere stands for a file that could not be created.
+// The type nowhere stands for a file that could not be created.
 type nowhere struct{ name string }
 
 func (nowhere) Close() error                           { return nil }

@@ -16,7 +16,7 @@ type earlyUploads struct {
 	worker sync.WaitGroup
 
 	mu sync.Mutex
-	// wake is nil unless the state uploads early. leastBytes is the size from which it does so.
+	// The channel wake is nil unless the state uploads early. leastBytes is the minimum size of a table that is uploaded early.
 	wake       chan struct{}
 	leastBytes int64
 	// calm is set while only checkpoints flush memtables, so that even small tables last until the next one.

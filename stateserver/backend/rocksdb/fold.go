@@ -9,8 +9,8 @@ import (
 // maxTrees is how many trees a state keeps without folding one, unless one is small.
 const maxTrees = 4
 
-// folding is a tree whose keys are being moved into another one (rule F9). The moved keys stay in from, outside its spans, so it never takes
-// any keys itself. A restore excises them.
+// folding is a tree whose keys are being moved into another one (rule F9). The moved keys stay in the source tree, outside its
+// spans, so that tree must never receive any keys itself. A restore excises the moved keys.
 type folding struct{ from, into *tree }
 
 // planFold chooses the next tree to fold, if any.
@@ -56,7 +56,7 @@ func (s *State) fold() (more bool) {
 	return s.folding.from != nil
 }
 
-// foldSlice copies the first keys of the i-th span of a state, and then moves the border.
+// foldSlice copies the first keys of the i-th span of a state, and then moves the border between the spans.
 func (s *State) foldSlice(state, i int) error {
 	x, into := s.layout[state][i], s.folding.into
 	upTo := x.to

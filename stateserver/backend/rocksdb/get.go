@@ -57,7 +57,7 @@ type lookup struct {
 
 	// These fields choose how a batch is looked up.
 	large    bool // tables hold more than memtables can
-	known    int  // keys until large is computed again
+	known    int  // the number of keys until the field large is computed again
 	absent   bool // most keys of the newest batch were not there
 	parallel bool // many reads of the newest batch had to wait
 }
@@ -128,7 +128,7 @@ func (l *lookup) read(s *State) (err error) {
 type worker struct {
 	key    []byte // of the tree
 	values []byte
-	// it is open on tree, or nil.
+	// The iterator is open on this tree, or is nil.
 	tree *tree
 	it   *pebble.Iterator
 }
@@ -166,7 +166,7 @@ func (w *worker) seek(l *lookup, t *tree, r *row) (err error) {
 		if err := w.closeIterator(); err != nil {
 			return err
 		}
-		// The lowest level has most keys, and its filters cost more than they save unless most keys are in none.
+		// The lowest level has most keys, and its filters cost more than they save unless most of the requested keys do not exist.
 		if w.it, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: l.absent}); err != nil {
 			return err
 		}
@@ -205,7 +205,7 @@ func (w *worker) take(l *lookup, r *row, v []byte) error {
 }
 
 const (
-	// iterateKeys is the smallest batch for which an iterator pays.
+	// iterateKeys is the smallest batch for which an iterator pays off.
 	iterateKeys = 32
 	// maxWorkers is how many keys are looked up at a time while reads wait.
 	maxWorkers = 64
@@ -223,7 +223,7 @@ func (l *lookup) isLarge(s *State) bool {
 	return l.large
 }
 
-// emit appends the rows in the caller's order; more is false once there was no room.
+// emit appends the rows in the caller's order. The result more is false once there was no room.
 func (l *lookup) emit(dst *keyedstate.Values, from int) (more bool) {
 	for _, r := range l.rows {
 		var value []byte

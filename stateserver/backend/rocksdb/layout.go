@@ -89,14 +89,14 @@ type cursor struct {
 	it    *pebble.Iterator
 	err   error
 
-	// The current entry is valid until the next step. found is false if the operations on the key have left nothing.
+	// The current entry is valid until the next step. The field found is false if the operations on the key have left nothing.
 	tree  *tree
 	key   []byte // of the tree
 	value []byte
 	found bool
 }
 
-// from returns a cursor before the first key of a state that is not below a position.
+// The method from returns a cursor before the first key of a state that is not below a position.
 func (l layout) from(state int, at position) *cursor {
 	c := &cursor{state: state}
 	for _, x := range l[state] {

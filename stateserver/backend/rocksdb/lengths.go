@@ -75,7 +75,7 @@ func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
 	return int64(len(operand))
 }
 
-// tendLengths takes the result of a survey that has ended, or begins one that is due. It runs between batches.
+// tendLengths takes the result of a survey that has ended, or begins a survey that is due. It runs between batches.
 func (s *State) tendLengths() error {
 	l := &s.unseen.lengths
 	if l.survey == nil {

@@ -1,12 +1,13 @@
 package rocksdb
 
-// room keeps the memtable from filling up while a cut is being taken, because a full memtable is flushed and would become part of
-// the cut.
+// The type room keeps the memtable from filling up while a cut is being taken, because a full memtable is flushed and would become
+// part of the cut.
 type room struct {
 	most uint64 // bytes of the largest memtable
 
-	// size is the minimum capacity of the memtable. Pebble starts with firstMemTable, and doubles the size each time one fills up,
-	// up to most. So after size more bytes, the capacity has certainly doubled.
+	// The field size is the minimum capacity of the memtable. Pebble starts with firstMemTable, and doubles the capacity each time
+	// a memtable fills up, until it reaches the maximum. So once that many more bytes have been written, the capacity has certainly
+	// doubled.
 	size, toSize uint64
 	// sinceCut is an upper bound on the size of the changes since the last cut.
 	sinceCut uint64
@@ -28,7 +29,7 @@ func newRoom(most uint64) room {
 	return room{most: most, size: min(most, firstMemTable)}
 }
 
-// fits reports whether a batch cannot fill the memtable. bytes is the batch's size.
+// fits reports whether a batch of the given size in bytes is certain not to fill the memtable.
 func (r *room) fits(bytes, ops uint64) bool {
 	need := emptyMemTable + bytes + ops*entryRoom
 	return r.sinceCut+need <= r.size && need < r.most/2

@@ -111,7 +111,7 @@ func (m *merge) add(o *operand) {
 	m.ops = append(m.ops, own)
 }
 
-// fold makes one operation of the last one and o, if their kind allows it.
+// fold merges the last operation and o into one, if their kind allows it.
 func (m *merge) fold(last, o *operand) bool {
 	if last.timed || o.timed || o.op == keyedstate.OpAppend {
 		return false // lists are put together at the end, once

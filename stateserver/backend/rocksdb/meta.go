@@ -34,7 +34,8 @@ type meta struct {
 	Trees []treeMeta        `json:"trees,omitempty"`
 	// Spans is the layout, by index in Space.States.
 	Spans [][]spanMeta `json:"spans,omitempty"`
-	// Tallies, by the name of the part, and WithoutRows, by the numbers of the states, save reads after a restore. Both may be incomplete.
+	// Tallies is indexed by the name of the part, and WithoutRows by the numbers of the states. They save reads after a restore.
+	// Both may be incomplete.
 	Tallies     map[string]tallies `json:"tallies,omitempty"`
 	WithoutRows []uint32           `json:"without_rows,omitempty"`
 }

@@ -14,13 +14,12 @@ import (
 // formatVersion is the Pebble format of all files, including those in checkpoints. Later versions of Pebble can read it.
 const formatVersion = pebble.FormatColumnarBlocks
 
-// memTables is how many memtables a state may have before writes wait: the one
-// that is written, the one of a cut, and two that wait to be flushed, so that a
-// cut need not wait for an earlier flush.
+// memTables is how many memtables a state may have before writes wait: the active memtable, the memtable of a cut, and two that
+// wait to be flushed. With that many, a cut need not wait for an earlier flush.
 const memTables = 4
 
-// manifestBytes lets Pebble rewrite its manifest as soon as the edits in it outnumber the tables. Each checkpoint copies the manifest, and
-// Pebble allocates 32 KiB for every edit that it copies.
+// manifestBytes lets Pebble rewrite its manifest as soon as the edits in the manifest outnumber the tables. Each checkpoint copies
+// the manifest, and Pebble allocates 32 KiB for every edit that it copies.
 const manifestBytes = 4 << 10
 
 // options returns the settings of a tree that do not depend on the node's memory.

@@ -45,8 +45,8 @@ func (o *overlay) find(p *pending) *held {
 	return o.keys[string(o.key)]
 }
 
-// apply applies an operation to its key, which find returned just now. It returns
-// by how much the state grows. A refusal says that the value would be too large.
+// apply applies an operation to its key, which the method find has just returned. It returns by how much the state grows. A refusal
+// says that the value would be too large.
 func (o *overlay) apply(p *pending, h *held) (grown int64, err error) {
 	if !h.read {
 		if err := o.read(h); err != nil {
@@ -73,7 +73,7 @@ func (h *held) bytes(key int) int64 {
 	return int64(key + len(h.value))
 }
 
-// read reads the key that find looked up.
+// read reads the key that the method find looked up.
 func (o *overlay) read(h *held) error {
 	h.read = true
 	binary.BigEndian.PutUint32(o.key, h.number)

@@ -21,7 +21,7 @@ func (b *Backend) View(ctx context.Context, spec backend.Spec, files backend.Fil
 	return s, nil
 }
 
-// view opens a snapshot with the configuration that it has itself.
+// view opens a snapshot with the configuration that is stored in the snapshot.
 func (b *Backend) view(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle, eager int64) (*State, error) {
 	d, err := readDonor(ctx, files, handles)
 	if err == nil {

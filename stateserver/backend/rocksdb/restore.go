@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 )
 
-// Restore implements backend.State. It follows rule F2, so files stays in use.
+// Restore implements backend.State. It follows rule F2, so the argument files stays in use after the call.
 func (s *State) Restore(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle) error {
 	d, err := readDonor(ctx, files, handles)
 	if err == nil {
@@ -59,7 +59,8 @@ func (s *State) restoreError(err error) error {
 	return fmt.Errorf("restore state %s: %w", s.name, s.err())
 }
 
-// start replaces the trees of the state by those of the donors, or by one empty tree. It downloads up to eager bytes first.
+// start replaces the trees of the state by those of the donors, or by one empty tree. It first downloads as many bytes as the
+// parameter eager allows.
 func (s *State) start(ctx context.Context, files backend.Files, donors []*donor, eager int64) error {
 	s.shape.Lock()
 	defer s.shape.Unlock()
@@ -101,7 +102,8 @@ func (s *State) start(ctx context.Context, files backend.Files, donors []*donor,
 	return cmp.Or(ctx.Err(), s.err())
 }
 
-// takeTree adds a tree of a donor and its spans, if it owns keys of this state. It notes the other keys that the tree may hold in foreign.
+// takeTree adds a tree of a donor and its spans, if it owns keys of this state. It notes the other keys that the tree may hold in
+// the list foreign.
 func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m treeMeta, foreign map[*tree][]pebble.KeyRange) error {
 	taken := map[int][]span{}
 	var others []pebble.KeyRange
@@ -139,8 +141,8 @@ func (s *State) takeTree(ctx context.Context, files backend.Files, d *donor, m t
 	return t.nameFiles(ctx, files, d, m)
 }
 
-// number gives every state a number in a donor's tree: its old one, or one that the tree has not used. The merge operator also keeps the
-// dropped states, since a compaction may meet them before they are excised.
+// number gives every state a number in a donor's tree: its old one, or one that the tree has not used. The merge operator also
+// keeps the dropped states, since a compaction may encounter them before they are excised.
 func (t *tree) number(cfg *keyedstate.SpaceConfig, d *donor, m treeMeta) {
 	used, kept := map[uint32]keyedstate.StateConfig{}, map[int]uint32{}
 	for old, st := range d.Space.States {
@@ -223,7 +225,7 @@ func (s *State) completeLayout() error {
 	return nil
 }
 
-// fetchFirst downloads the smallest tables up to a total size, and the tables that have been read wrong before.
+// fetchFirst downloads the smallest tables up to a total size, and the tables from which wrong bytes were read before.
 func (s *State) fetchFirst(ctx context.Context, budget int64) error {
 	var tables []*table
 	for _, t := range s.trees {

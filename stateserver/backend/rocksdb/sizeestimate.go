@@ -20,7 +20,7 @@ func (a amount) reaches(limit amount) bool {
 var (
 	// sampleLimit is how much of a state is read to measure it, including old versions of entries.
 	sampleLimit = amount{entries: 1 << 14, bytes: 8 << 20}
-	// leastSample is how much of that must be whole key groups to stand for the other groups.
+	// leastSample is how much of the sample must consist of whole key groups for it to represent the other groups.
 	leastSample = amount{entries: sampleLimit.entries / 4, bytes: sampleLimit.bytes / 4}
 	noLimit     = amount{entries: math.MaxInt64, bytes: math.MaxInt64}
 )
@@ -48,7 +48,7 @@ func (s *State) Bytes(stateID uint32) (bytes, entries int64, err error) {
 	return size.bytes, size.entries, err
 }
 
-// count counts a state, including the memtables. ended is false if it has stopped because a span has reached the limit.
+// count counts a state, including the memtables. The result ended is false if it has stopped because a span has reached the limit.
 func (l layout) count(state int, limit amount) (live amount, ended bool, err error) {
 	for _, x := range l[state] {
 		w, err := walk(x.tree.db, x.bounds(state), limit)
@@ -60,7 +60,7 @@ func (l layout) count(state int, limit amount) (live amount, ended bool, err err
 	return live, true, nil
 }
 
-// measureTables returns the size of what the tables of all trees hold of a state.
+// measureTables returns the size of a state's data in the tables of all trees.
 func (l layout) measureTables(state int) (sum amount, err error) {
 	hulls := map[*tree]span{} // a tree has no keys between its spans
 	for _, x := range l[state] {
@@ -86,12 +86,12 @@ func (x span) walkTables(state int) (walked, error) {
 	return walk(x.tree.db, keys, sampleLimit)
 }
 
-// measureTables returns the size of what the tables of one tree hold of a state.
+// measureTables returns the size of a state's data in the tables of one tree.
 //
-// Tables also hold entries that were deleted or written again. The first key groups show which share
-// of the stored bytes is live, and keys are spread over the groups by their hash, so that share is
-// taken for the whole state. If a single key group is too large to be read, each deletion is taken to
-// cancel one value, and an entry that was written again counts twice until a compaction meets both.
+// Tables also hold entries that were deleted or written again. The first key groups show which share of the stored bytes is live,
+// and keys are spread over the groups by their hash, so that share is taken for the whole state. If a single key group is too large
+// to be read, each deletion is taken to cancel one value, and an entry that was written again counts twice until a compaction
+// merges both.
 func (x span) measureTables(state int) (amount, error) {
 	w, err := x.walkTables(state)
 	if err != nil || w.ended {
@@ -113,8 +113,8 @@ func (x span) measureTables(state int) (amount, error) {
 	return amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}, nil
 }
 
-// sampleTables returns the totals of a state's tables, and a walk through its key groups below end.
-// A compaction between the two would make the share of live bytes wrong, so both are then taken again.
+// sampleTables returns the totals of a state's tables, and a walk through its key groups below the group end. A compaction between
+// the two would make the share of live bytes wrong, so both are then taken again.
 func (x span) sampleTables(state int, end uint32) (totals tally, sample walked, err error) {
 	groups, some := x.clip(x.from, groupStart(end))
 	if totals, err = x.tree.inTables(x.tree.numbers[state]); err != nil || !some {
@@ -134,10 +134,11 @@ func (x span) sampleTables(state int, end uint32) (totals tally, sample walked, 
 
 // walked is what a walk has found.
 type walked struct {
-	// live is what the state has in the range that was walked. stored is what the tree has for that
-	// range, with old versions and deletions.
+	// The field live is the state's data in the range that was walked. The field stored is all that the tree stores for that range,
+	// including old versions and deletions.
 	live, stored amount
-	// ended is set if the walk has reached the end of its range; else it has stopped in group.
+	// The field ended is set if the walk has reached the end of its range. Otherwise the field group is the key group in which it
+	// stopped.
 	ended bool
 	group uint32
 }

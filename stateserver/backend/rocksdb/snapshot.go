@@ -160,7 +160,7 @@ func (s *State) uploadTable(ctx context.Context, files backend.Files, t *table, 
 	case t.file == nil:
 	case t.durable == nil:
 		t.file.StoredAs(sourcesOf(files), t.uploaded)
-	default: // which of the two stays depends on whether this checkpoint completes
+	default: // which of the two files stays depends on whether this checkpoint completes
 		t.file.StoredAs(sourcesOf(files), t.durable, t.uploaded)
 	}
 	return h, nil

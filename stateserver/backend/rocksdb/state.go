@@ -25,7 +25,7 @@ type State struct {
 	takeDisk func(n int) error
 	yield    func()
 
-	// The owner changes trees and layout under shape, which Bytes takes from other goroutines.
+	// The owner changes the trees and the layout while it holds the lock shape. Bytes takes that lock from other goroutines.
 	shape    sync.RWMutex
 	trees    []*tree
 	layout   layout
@@ -128,7 +128,7 @@ func (s *State) Close() error {
 	return nil
 }
 
-// removeTrees closes the trees and removes their files. The caller holds shape.
+// removeTrees closes the trees and removes their files. The caller holds the lock shape.
 func (s *State) removeTrees() error {
 	s.unseen.lengths.forget()
 	s.sweeper.compactions.Wait()

@@ -17,7 +17,7 @@ type sweeper struct {
 	// dueMs is when the clock drives the walk again. busy is set if a batch has come since the clock's last step.
 	dueMs int64
 	busy  bool
-	// seen and freed are the bytes that this round has met and removed in the current state.
+	// The fields seen and freed count the bytes that this round has examined and removed in the current state.
 	seen, freed int64
 
 	compacting  atomic.Bool
@@ -25,7 +25,7 @@ type sweeper struct {
 }
 
 const (
-	// sweepPerBatch and sweepPerOp are how many entries a batch pays for.
+	// sweepPerBatch and sweepPerOp are how many entries the walk examines for each batch and for each of its operations.
 	sweepPerBatch = 64
 	sweepPerOp    = 1
 	// sweepSlice is how many entries any other step looks at.

@@ -34,7 +34,8 @@ type table struct {
 
 	// uploading is a lock for the fields below.
 	uploading chan struct{}
-	// uploaded is its newest file in the storage, and durable one that stays there (rule F4). Either may be nil.
+	// The field uploaded is the table's newest file in the storage, and durable is a file that stays there (rule F4). Either may be
+	// nil.
 	uploaded, durable *holdfastv1.StateHandle
 }
 
@@ -54,9 +55,10 @@ func (t *table) release() {
 var errObsolete = errors.New("the table is obsolete")
 
 const (
-	// footerBytes at the end of a remote table are fetched together, since opening it takes several small reads there.
+	// footerBytes is how many bytes at the end of a remote table are fetched together, since opening the table takes several small
+	// reads there.
 	footerBytes = 32 << 10
-	// sequentialBytes are fetched at a time for a compaction or a long scan.
+	// sequentialBytes is how many bytes are fetched at a time for a compaction or a long scan.
 	sequentialBytes = 2 << 20
 	// slowRead is the time above which a read has waited for a disk or a network.
 	slowRead = 100 * time.Microsecond

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 )
 
-// tally is what tables hold of one state, including entries that were since written again.
+// tally counts the entries of one state in tables, including entries that have since been overwritten.
 type tally struct {
 	// Values counts values and merge operands; ValueBytes has their keys and values as they are stored.
 	Values, ValueBytes int64
@@ -66,7 +66,8 @@ func (t *tree) addTables(number uint32) (sum tally, err error) {
 	return sum, err
 }
 
-// share estimates what is left of a state in an excised table, which has a fraction of its file and the states from first to last.
+// share estimates how much of a state is left in an excised table, given the fraction of its file that the table covers and the
+// range of states in it.
 func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	var whole, within int64
 	for n, t := range all {
@@ -80,7 +81,8 @@ func (all tallies) share(number, first, last uint32, fraction float64) tally {
 	return tally{of(t.Values), of(t.ValueBytes), of(t.Deletes), of(t.DeleteBytes)}
 }
 
-// talliesOf returns what a table holds. Tables never change, so each one is read once. only says that it has no other state than number.
+// talliesOf returns what a table holds. Tables never change, so each one is read once. The flag only says that the table holds no
+// state except the one with the given number.
 func (t *tree) talliesOf(x *table, number uint32, only bool) (tallies, error) {
 	if known := x.tallies.Load(); known != nil {
 		return *known, nil

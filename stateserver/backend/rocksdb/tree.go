@@ -27,7 +27,7 @@ type tree struct {
 	batch         *pebble.Batch
 	room          room
 	readerOptions sstable.ReaderOptions
-	// inLastCut has the tables of the last cut, or those that were restored.
+	// inLastCut has the tables of the last cut, or the tables that were restored.
 	inLastCut []*table
 	// abandoned is set if Pebble was interrupted in the middle of an operation, so that closing it would block forever.
 	abandoned atomic.Bool

@@ -68,7 +68,7 @@ func (s *State) admitState(i int, sections []keyedstate.Section, nowMs int64) (s
 	}
 }
 
-// measure makes z exact if the bound could reach the limit, and stops tracking it exactly when it is far below.
+// measure makes z exact if the bound could reach the limit, and stops tracking it exactly when the size is far below the limit.
 func (s *State) measure(z *size, state int, bound int64) error {
 	st := &s.cfg.States[state]
 	if z.exact {

@@ -140,7 +140,7 @@ func (c *Client) at(ctx context.Context, p crashpoint.Point) error {
 	return publish.At(publish.WithHook(ctx, c.hook), p)
 }
 
-// writes is a kgo hook that observes written requests, for quotas and for the crash point between a commit and its answer.
+// The type writes is a kgo hook that observes written requests, for quotas and for the crash point between a commit and its answer.
 type writes struct{ c *Client }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle.

@@ -80,8 +80,8 @@ func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker)
 	return producer.commit(ctx)
 }
 
-// produce sends the records of units, in the transaction of the producer. marker is called
-// once all records are in flight, and before their answers are awaited.
+// produce sends the records of units, in the transaction of the producer. The function marker is called once all records are in
+// flight, and before their answers are awaited.
 func (p *target) produce(ctx context.Context, producer *producer, output *publish.Output, marker func() error) error {
 	if output.Records() == 0 {
 		return marker()

@@ -35,7 +35,7 @@ const sleeping = time.Second
 const sleepingAnswer = 7 * time.Second
 
 // request sends a request to a coordinator. It retries only while the broker says that the request was not executed, and for at
-// most one request timeout (rule E11). code extracts the error code from an answer.
+// most one request timeout (rule E11). The function code extracts the error code from an answer.
 func (k *coordinators) request(ctx context.Context, typ int8, req kmsg.Request, code func(kmsg.Response) int16) (kmsg.Response, error) {
 	step := kmsg.NameForKey(req.Key())
 	patience := backoff.New(5*time.Millisecond, 200*time.Millisecond)

@@ -155,7 +155,8 @@ func (o *outlet) produce(node int32, batches []batch) error {
 	}
 }
 
-// request sends batches once. left lists the batches that the broker has temporarily refused, and why is the error of one of them.
+// request sends batches once. The result left lists the batches that the broker has temporarily refused, and the result why is the
+// error of one of them.
 //
 // NOT_ENOUGH_REPLICAS is returned before anything is written. A broker also returns it for a transaction that it could not verify
 // with the coordinator. Kafka 4 verifies one request at a time for each transaction, and fails the first when a second arrives,

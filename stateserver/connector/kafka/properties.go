@@ -56,7 +56,7 @@ func (s *settings) table() kafkaconf.Table {
 // leastRequest is the smallest request size that leaves room for records.
 const leastRequest = 2 * requestRoom
 
-// refused maps unsupported properties that users might expect to work to advice on what to write instead.
+// The map refused holds advice on what to write instead of each unsupported property that users might expect to work.
 var refused = with(kafkaconf.JavaOnly, map[string]string{
 	"transactional.id":        "the cluster sets it to the id of the sink",
 	"transactional.id.prefix": "the cluster sets it to the id of the sink",
@@ -88,8 +88,8 @@ func ignored(name, value string) bool {
 	return name == "linger.ms" && value != "0" || !known && (kafkaconf.TuningOnly(name) || slices.Contains(tunes, name))
 }
 
-// files maps properties that name a file of the program to the properties that take the file's content. Hosts never read such
-// files.
+// The map files gives, for each property that names a file of the program, the property that takes the file's content. Hosts never
+// read such files.
 var files = map[string]string{
 	"ssl.ca.location": "ssl.ca.pem", "ssl.certificate.location": "ssl.certificate.pem", "ssl.key.location": "ssl.key.pem",
 	"ssl.truststore.location": "ssl.truststore.certificates", "ssl.keystore.location": "ssl.keystore.certificate.chain and ssl.keystore.key",

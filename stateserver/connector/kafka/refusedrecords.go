@@ -25,8 +25,8 @@ type refusedError struct {
 	// records lists the records that the broker named, or the only record of the batch. It is empty if the culprit is unknown.
 	records []place
 	size    int // of the batch, in bytes
-	// timestamp is the timestamp of the first of those records, if it was looked up. setting is the topic's value of the property
-	// that refuses the record, or "" if the sink may not read it.
+	// timestamp is the timestamp of the first of those records, if it was looked up. The field setting is the topic's value of the
+	// property that refuses the record, or "" if the sink may not read it.
 	timestamp     int64
 	name, setting string
 	err           error

@@ -25,19 +25,19 @@ type target struct {
 	release func()
 	timeout timeout
 	limit   int // bytes of a batch
-	// together is how many units may be in a transaction now.
+	// The field together is how many units may currently share a transaction.
 	together int
 	// tried is set once the topics are known to exist, with the necessary permissions.
 	tried bool
 	// producer has the epoch under which the marker was last read.
 	producer *producer
-	// refused is why the last transaction with records failed, if a topic refused one of them.
+	// The field refused says why the last transaction with records failed, if a topic refused one of them.
 	refused *refusedError
 	// rows is nil unless the sink has a format.
 	rows *rowEncoder
 }
 
-// Target returns the target of a sink id. Its marker is on partition 0 of the first topic. Closing it calls release.
+// Target returns the target of a sink id. Its marker is on partition 0 of the first topic. Closing it calls the function release.
 func (c *Client) Target(id string, topics []string, log *slog.Logger, release func()) publish.Target {
 	return c.target(id, topics, log, release)
 }
@@ -64,7 +64,7 @@ func (p *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
 	return min(publish.Fitting(waiting, togetherBytes), p.together), 0
 }
 
-// Commit implements [publish.Target]. The epoch takes the place of comparing the marker.
+// Commit implements [publish.Target]. It need not compare the marker, because the epoch fences other publishers.
 func (p *target) Commit(ctx context.Context, _ publish.Found, next publish.Marker, out *publish.Output) error {
 	if len(out.Units) == 0 {
 		return p.explained(p.mark(ctx, p.producer, next))

@@ -51,8 +51,8 @@ func (t *timeout) invalid() {
 	}
 }
 
-// failed handles a failed transaction that started at began. If it ran out of time, the timeout is raised. failed returns false if
-// the timeout is already at its maximum.
+// failed handles a failed transaction, given its start time. If the transaction ran out of time, it raises the timeout. It returns
+// false if the timeout is already at its maximum.
 func (t *timeout) failed(began time.Time, err error) bool {
 	if began.IsZero() || time.Since(began) < t.now || !ended(err) {
 		return true

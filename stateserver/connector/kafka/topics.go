@@ -135,8 +135,9 @@ func (t *topicCache) forget(topics []string) {
 // ErrTopicStays says that a topic is not deleted, and that trying again is of no use.
 var ErrTopicStays = errors.New("the topic stays")
 
-// DeleteTopic deletes a topic if its id is one of created. The request names the id, so it cannot hit a topic that somebody creates
-// under that name meanwhile. A topic that does not exist is no error. Errors: [ErrTopicStays]; after any other one, try again.
+// DeleteTopic deletes a topic if its id is in the list created. The request names the id, so it cannot hit a topic that somebody
+// creates under that name meanwhile. A topic that does not exist is no error. Errors: [ErrTopicStays]; after any other one, try
+// again.
 func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
 	if len(created) == 0 {
 		return fmt.Errorf("%w: there is no record that the job created %q: it existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)

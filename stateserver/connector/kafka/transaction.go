@@ -40,8 +40,8 @@ type topicPartition struct {
 	partition int32
 }
 
-// initProducer takes a new epoch (E8). It waits for a transaction that an earlier epoch has decided to finish, and aborts an
-// undecided one.
+// initProducer takes a new epoch (E8). If an earlier epoch has left a transaction, initProducer waits for it if its outcome is
+// decided, and otherwise aborts it.
 func (k *coordinators) initProducer(ctx context.Context, timeout time.Duration) (*producer, error) {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &k.id

@@ -23,7 +23,8 @@ type window struct {
 	topics  []string
 	by      []partitioner
 	encoder *encoder
-	// builders holds one builder for each topic and partition, reused across windows. order lists the builders that have records.
+	// builders holds one builder for each topic and partition, reused across windows. The field order lists the builders that have
+	// records.
 	builders [][]builder
 	order    []topicPartition
 	bytes    int // in builders

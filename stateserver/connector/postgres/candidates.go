@@ -22,8 +22,8 @@ func (c *candidate) compare(other *candidate) int {
 	return cmp.Or(cmp.Compare(c.Time, other.Time), cmp.Compare(c.Version, other.Version))
 }
 
-// candidates has the provisional rows of some keys, and decides what their changes mean for the table (rule K19). A key has withdrawn
-// candidates only while it has no others: they stand for a deletion that has to wait.
+// candidates has the provisional rows of some keys, and decides what their changes mean for the table (rule K19). A key has
+// withdrawn candidates only while it has no other candidates. They then stand for a deletion that has to wait.
 type candidates struct {
 	byKey    map[keyHash][]*candidate
 	byOrigin map[stamp.Origin][]*candidate

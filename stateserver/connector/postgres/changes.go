@@ -83,7 +83,7 @@ func (d *decoder) decode(r record) (change, error) {
 		encoders = d.ofChanges
 	}
 	for _, i := range d.key {
-		// In a change, null may also stand for a value that the database has not logged.
+		// In a change event, null may also stand for a value that the database has not logged.
 		if values[i].IsNull() && (values[i] == nil || !d.nullKeys || ofChange) {
 			return change{}, rows.InColumn(d.columns[i].name, errNullKey)
 		}
@@ -144,7 +144,8 @@ func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
 // filler matches what Debezium puts into the columns of a deleted row that the database has not logged.
 var filler = regexp.MustCompile(`^(null|false|"?(\[\]|\{\}|[-0.:]*)"?|"1970-01-01.*")$`)
 
-// checkSent rejects a delete that has only fillers besides the change's own key, if the sink's key needs one of them.
+// checkSent rejects a delete in which all columns except the change's own key are fillers, if the sink's key needs one of those
+// columns.
 func (d *decoder) checkSent(key, before rows.Value) error {
 	inKey := func(name string) bool { v, _ := rows.Field(key, name); return !v.IsNull() } // a missing key is rejected later
 	if key.IsNull() || before.IsNull() || !slices.ContainsFunc(d.key, func(i int) bool { return d.field(key, i).IsNull() }) {
@@ -190,7 +191,7 @@ func (d *decoder) onlyKey(values []rows.Value) []rows.Value {
 	return key
 }
 
-// A group has rows with the same columns present and the same columns of the key null, which one statement can write.
+// A group holds rows that one statement can write, because the same columns are present and the same key columns are null.
 type group struct {
 	columns []int
 	rows    [][]cell

@@ -70,7 +70,7 @@ func (a address) place() string {
 	return "postgres://" + net.JoinHostPort(a.host, fmt.Sprint(a.port)) + "/" + url.PathEscape(a.database)
 }
 
-// neutral overrides everything that pgx would take from the node's PG* variables and home directory.
+// The constant neutral overrides everything that pgx would take from the node's PG* variables and home directory.
 const neutral = "host=none port=5432 user=none dbname=none password=none passfile='' sslmode=disable sslcert='' sslkey='' sslrootcert='' sslpassword='' " +
 	"sslcertmode=allow sslnegotiation=postgres connect_timeout=0 target_session_attrs=read-write channel_binding=prefer require_auth='' " +
 	"min_protocol_version=3.0 max_protocol_version=3.0"

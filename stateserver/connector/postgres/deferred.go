@@ -95,7 +95,7 @@ func (w *writer) findCulprits(ctx context.Context) error {
 	return err
 }
 
-// withoutReplaced returns the suspects that no later row replaces. A deferred check never sees the others.
+// withoutReplaced returns the suspects that no later row replaces. A deferred check never sees the replaced rows.
 func (w *writer) withoutReplaced(ctx context.Context, suspects []suspect) ([]suspect, error) {
 	if len(w.key) == 0 {
 		return suspects, nil

@@ -39,8 +39,9 @@ func hasCode(err error, prefixes ...string) bool {
 // raised reports whether an error comes from RAISE in a function, which may choose any code and message.
 func raised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
 
-// causedByData reports whether a statement may have failed because of the values in it. Types and triggers use any codes, so it lists
-// the others: those of the connection, the transaction, the server's resources and the user's privileges.
+// causedByData reports whether a statement may have failed because of the values in it. Types and triggers use any codes, so the
+// function lists the codes that are not caused by data: those of the connection, the transaction, the server's resources and the
+// user's privileges.
 func causedByData(err error) bool {
 	e, fromServer := errors.AsType[*pgconn.PgError](err)
 	switch {
@@ -57,7 +58,7 @@ func causedByData(err error) bool {
 // mayBeOfSchema reports whether a broken trigger or default gives the same error as some types give for a bad value.
 func mayBeOfSchema(e *pgconn.PgError) bool { return !raised(e) && hasCode(e, "0A", "3F", "42", "XX") }
 
-// reasons replace the server's messages, which often quote values.
+// reasons holds texts that replace the server's messages, which often quote values.
 var reasons = map[string]string{
 	"22001": "the value is too long",
 	"22003": "the number is out of range",

@@ -6,7 +6,7 @@ import "slices"
 type folding struct {
 	*decoder
 	index map[string]int
-	// By key: the row that deletes it, and the row to write after that. Either may be nil.
+	// These hold, for each key, the row that deletes it and the row to write after that. Either may be nil.
 	deletes, writes [][]cell
 	scratch         []byte
 }

@@ -36,7 +36,7 @@ func shapeEncoder(oid int, text encoder) encoder {
 	}
 }
 
-// literal returns the shape as a value of a type, or "" if it is none.
+// literal returns the shape as a value of a type, or "" if it is not a valid value of that type.
 func (s shape) literal(oid int) string {
 	switch oid {
 	case pgtype.PointOID:

@@ -24,7 +24,7 @@ type ledger struct {
 	to *target
 	// sink is the same for all generations of a job, whose results have the same origins.
 	sink string
-	// used is set if the ledger has or may have rows. stored is its value before the commit.
+	// The field used is set if the ledger has or may have rows. The field stored is the value of that flag before the commit.
 	used, stored bool
 	types        *pgtype.Map
 }

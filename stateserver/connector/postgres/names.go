@@ -12,7 +12,7 @@ const nameBytes = 63
 
 func truncated(name string) string { return strings.ToValidUTF8(name[:min(len(name), nameBytes)], "") }
 
-// unquoted returns what the server makes of a name without quotes. It changes the case of ASCII letters only.
+// unquoted returns a name as the server reads it when it has no quotes. The server changes the case of ASCII letters only.
 func unquoted(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {
@@ -22,8 +22,8 @@ func unquoted(name string) string {
 	}, name)
 }
 
-// find returns the column that a name stands for in SQL, with quotes or else without: an index, rows.Omitted if the column is generated,
-// or rows.NoColumn.
+// find returns the index of the column that a name stands for in SQL. It tries the name as quoted first, and then as unquoted. It
+// returns rows.Omitted if the column is generated, and rows.NoColumn if there is no such column.
 func (t *table) find(name string) int {
 	for _, name := range []string{truncated(name), unquoted(truncated(name))} {
 		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == name }); i >= 0 {

@@ -19,8 +19,9 @@ const (
 	oneByOne
 )
 
-// effectsQuery reports whether the table or a partition has: any trigger; a trigger after each inserted row; a foreign key to it that acts on
-// the update of a column other than the key $2; one that acts on a delete; a column other than the key that takes numbers from a sequence.
+// effectsQuery reports which of these five things the table or one of its partitions has: any trigger; a trigger after each
+// inserted row; a foreign key to the table that acts on the update of a column other than the key $2; a foreign key that acts on a
+// delete; a column other than the key that takes numbers from a sequence.
 const effectsQuery = `WITH tables AS (SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid::regclass)),
 	triggers AS (SELECT tgtype FROM pg_trigger WHERE tgrelid IN (TABLE tables) AND NOT tgisinternal AND tgenabled <> 'D'),
 	referring AS (SELECT * FROM pg_constraint WHERE oid IN (SELECT tgconstraint FROM pg_trigger WHERE tgrelid IN (TABLE tables)) AND confrelid IN (TABLE tables)),

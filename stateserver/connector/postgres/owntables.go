@@ -60,7 +60,7 @@ func readMarker(ctx context.Context, db *connection, sink string) (publish.Found
 	return publish.Found{Version: text, Marker: &m}, nil
 }
 
-// moveMarker writes the next marker, which locks its row, and reports whether the row had the expected one.
+// moveMarker writes the next marker, which locks its row, and reports whether the row had the expected marker.
 func moveMarker(ctx context.Context, db *connection, sink, expected string, next publish.Marker) (bool, error) {
 	sql, args := "INSERT INTO holdfast_markers (sink, checkpoint, marker) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", []string{sink, fmt.Sprint(next.N), next.Text(sink)}
 	if expected != noMarker {

@@ -20,8 +20,9 @@ const (
 const relationQuery = `WITH other AS (SELECT coalesce(to_regclass($2), to_regclass($3))::oid AS id)
 SELECT bool_or(conrelid = $1 AND confrelid = id), bool_or(conrelid = id AND confrelid = $1) FROM pg_constraint, other WHERE contype = 'f' AND id <> $1`
 
-// awaitRelatives is for a row that violates a foreign key. It returns an error that repeats the commit, if another sink of the job had yet to
-// write the row's checkpoint to a table on the other side of such a key (rule K22).
+// awaitRelatives handles a row that violates a foreign key. Another sink of the job may write to the table on the other side of
+// such a key. If that sink had not yet written the row's checkpoint, awaitRelatives returns an error that repeats the commit (rule
+// K22).
 func (w *writer) awaitRelatives(ctx context.Context, r publish.Row) error {
 	for _, other := range w.backlogs {
 		if other.Oldest > r.Unit {

@@ -79,7 +79,7 @@ var (
 	eraDate  = regexp.MustCompile(`^(\d{4,6})(-.*?)( BC)?$`)
 )
 
-// wordOf returns PostgreSQL's text for a value that the kind's own form cannot express or spells otherwise, or "".
+// wordOf returns PostgreSQL's text for a value that the kind's own form cannot express or spells differently, or "".
 func wordOf(kind rows.Kind, text string) string {
 	switch text = strings.ToLower(text); {
 	case kind == rows.Boolean:
@@ -122,8 +122,8 @@ func withEra(text string) string {
 
 var durationPart = regexp.MustCompile(`[-+]?[\d.]+`)
 
-// intervalEncoder takes a number only from a change, as microseconds; the server would take it for seconds. It moves a sign in front of
-// ISO 8601 to each of the parts.
+// intervalEncoder accepts a number only from a change event, and reads it as microseconds; the server would read it as seconds. If
+// an ISO 8601 duration has a leading sign, it moves that sign to each of the parts.
 func intervalEncoder(conv *rows.Converter, text encoder, d dialect) encoder {
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		if d.ofChange && !v.IsText() {

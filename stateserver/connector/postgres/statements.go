@@ -151,7 +151,7 @@ func (w *writer) upsert(ctx context.Context, g *group) error {
 	return err
 }
 
-// checkIdentities returns errOtherIdentity if a row differs from the stored one in any of the columns that is fixed.
+// checkIdentities returns errOtherIdentity if a row differs from the stored one in an identity column that no update may set.
 func (w *writer) checkIdentities(ctx context.Context, g *group, columns []int) error {
 	fixed := slices.DeleteFunc(slices.Clone(columns), func(i int) bool { return !w.columns[i].fixed })
 	if len(fixed) == 0 {

@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// commitBytes bounds a transaction, unless one checkpoint's output is larger. With a key, a larger one folds better.
+	// commitBytes bounds a transaction, unless one checkpoint's output is larger. If the sink has a key, a larger transaction can
+	// combine more changes of the same key.
 	commitBytes, keyedCommitBytes = 64 << 20, 256 << 20
-	// firstLockTimeout is how long a commit waits for the marker's row before it suspects a zombie.
+	// firstLockTimeout is how long a commit waits for the marker's row before it suspects that a zombie publisher holds it.
 	firstLockTimeout = 2 * time.Second
 )
 

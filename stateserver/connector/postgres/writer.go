@@ -16,7 +16,7 @@ import (
 const (
 	// chunkBytes is about how much memory changes take before they are written, and changeBytes is the size of a change itself.
 	chunkBytes, changeBytes = 8 << 20, 128
-	// foldingBytes takes the place of chunkBytes with a key, because more changes fold better.
+	// foldingBytes replaces chunkBytes if the sink has a key, because a larger chunk can combine more changes of the same key.
 	foldingBytes = 64 << 20
 	// chunkCopies is how many times its size a chunk needs with its statements.
 	chunkCopies = 3
@@ -37,7 +37,7 @@ type writer struct {
 	ledger *ledger
 
 	ordering ordering
-	// hasRuns is set while changes are written in several runs, whose small statements wait in unsent.
+	// hasRuns is set while changes are written in several runs, whose small statements wait in the field unsent.
 	hasRuns bool
 	unsent  pipeline
 	// backlogs holds the backlogs of the job's other sinks, as they were before the first row was written.
@@ -77,7 +77,7 @@ func (w *writer) writeOutput(ctx context.Context) error {
 	return w.writeChunks(ctx, w.records)
 }
 
-// record is a row of the output. If removes is set, its key is to be deleted, because the row was withdrawn.
+// record is a row of the output. If the field removes is set, its key is to be deleted, because the row was withdrawn.
 type record struct {
 	publish.Row
 	removes bool
@@ -99,7 +99,8 @@ func (w *writer) records(ctx context.Context, f func(record) error) error {
 	})
 }
 
-// withFormerKeys returns a function that passes records to f, and before a change of a row's key the delete of the former one.
+// withFormerKeys returns a function that passes records to f. Before a change that gives a row another key, it also passes a delete
+// of the former key.
 func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 	return func(r record) error {
 		if former := w.formerRow(r.Value); former != nil && !r.removes {
@@ -113,8 +114,8 @@ func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 	}
 }
 
-// tryFolded writes the rows without keeping those that later ones replace, so its memory follows the number of keys. It cannot name a
-// row that fails, so it then undoes its work and reports false.
+// tryFolded writes the rows without keeping those that later ones replace, so its memory use depends only on the number of keys. It
+// cannot name a row that fails, so it then undoes its work and reports false.
 func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	failure, err := w.underSavepoint(ctx, func() error {
 		limit := w.room(foldingBytes)
@@ -144,7 +145,7 @@ func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 	return failure == nil, err
 }
 
-// reserve gives the decoder room for the commit's rows, but at most size bytes each for text and for cells.
+// reserve gives the decoder room for the commit's rows, but limits its text and its cells to the given size each.
 func (w *writer) reserve(size int) {
 	n := min(int(w.out.Records())*len(w.columns), size/cellBytes)
 	w.text, w.cells = make([]byte, 0, n*cellBytes), make([]cell, 0, n)
@@ -188,7 +189,7 @@ func (w *writer) applyChunk(ctx context.Context, chunk []change) error {
 	return w.apply(ctx, chunk)
 }
 
-// underSavepoint calls write. If that fails because of the rows' data, it undoes the writes and returns the failure.
+// underSavepoint calls the function write. If that fails because of the rows' data, it undoes the writes and returns the failure.
 func (w *writer) underSavepoint(ctx context.Context, write func() error) (failure, err error) {
 	if err := cmp.Or(w.to.db.exec(ctx, "SAVEPOINT chunk"), publish.At(ctx, crashpoint.Producing)); err != nil {
 		return nil, err

@@ -28,7 +28,8 @@ type Sink struct {
 	queues refcount.Map[*queue]
 }
 
-// NewSink returns the connector. claim runs for as long as each stream, and moves the sinks of that stream to this node.
+// NewSink returns the connector. The function claim runs for as long as each stream is open, and moves the sinks of that stream to
+// this node.
 func NewSink(claim func(ctx context.Context, jobName, operatorUID string)) *Sink {
 	return &Sink{claim: claim, queues: refcount.New(func(*queue) {})}
 }

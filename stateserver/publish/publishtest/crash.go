@@ -66,8 +66,8 @@ func (r Rig) crash(t *testing.T, point crashpoint.Point, o Order, deaf bool) {
 	}
 }
 
-// crashClosing is crash for a sink that another job has taken over and closes, while a
-// publisher of its own job still has a unit that was abandoned.
+// crashClosing is like crash, for a sink that another job has taken over and closes. Meanwhile a publisher of the original job
+// still has a unit that was abandoned.
 func (r Rig) crashClosing(t *testing.T, o Order, deaf bool) {
 	l := r.Log(t, 2)
 	old := l.Assign()

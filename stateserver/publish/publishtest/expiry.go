@@ -38,8 +38,8 @@ func (r Rig) expired(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// fight runs two publishers that the log both accepts, and that keep fencing each other. They must make progress, and publish
-// nothing twice.
+// fight runs two publishers that are both accepted by the log, and that keep fencing each other. They must make progress, and
+// publish nothing twice.
 func (r Rig) fight(t *testing.T) {
 	t.Parallel()
 	long := 2 * time.Second

@@ -54,7 +54,7 @@ func (l *Log) Complete(t testing.TB, batches ...*holdfastv1.OutputBatch) publish
 	return l.CompleteWith(t, func(*publish.Unit) {}, batches...)
 }
 
-// CompleteWith is like Complete, but lets describe set what the unit says about its checkpoint.
+// CompleteWith is like Complete, but lets the function describe set the unit's details about its checkpoint.
 func (l *Log) CompleteWith(t testing.TB, describe func(*publish.Unit), batches ...*holdfastv1.OutputBatch) publish.Unit {
 	t.Helper()
 	var raw []byte

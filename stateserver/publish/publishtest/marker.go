@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
-// with repeats an admin request until it succeeds.
+// The method with repeats an admin request until it succeeds.
 func (r Rig) with(t testing.TB, what string, f func(context.Context, *kgo.Client) error) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(r.Servers, ",")...), kgo.MaxVersions(kversion.V3_9_0())) // topics by name
@@ -225,8 +225,8 @@ func (r Rig) epochFirst(t *testing.T) {
 	CheckOnce(t, r.Servers, l.Values(t, 1, 1), l.Topics...)
 }
 
-// heirs has a restore take over the sinks while a fork publishes the same units. A second restore finds the sinks closed at its
-// border.
+// The scenario heirs lets a restore take over the sinks while a fork publishes the same units. A second restore finds the sinks
+// closed at its border.
 func (r Rig) heirs(t *testing.T) {
 	t.Parallel()
 	l := r.Log(t, 2)

@@ -86,7 +86,7 @@ func checkOnce(t testing.TB, servers string, want [][]string, topics ...string) 
 	}
 }
 
-// some returns the first three values.
+// The function some returns the first three values.
 func some(all []string) []string { return all[:min(3, len(all))] }
 
 func compare(t testing.TB, servers string, want [][]string, topics ...string) (lost, twice, disorder []string) {

@@ -128,7 +128,7 @@ func (p *Publisher) Reached() {
 // Release ends a pause.
 func (p *Publisher) Release() { close(p.goOn) }
 
-// Met returns how often a crash point was met.
+// Met returns how often the publisher reached a crash point.
 func (p *Publisher) Met(at crashpoint.Point) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

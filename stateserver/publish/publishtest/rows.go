@@ -35,7 +35,7 @@ type Connected struct {
 	Others []Connected
 }
 
-// Connect returns a new sink id for a table, directory or topic. properties are keys and values by turns.
+// Connect returns a new sink id for a table, directory or topic. The properties are given as alternating keys and values.
 func Connect(sink connector.Sink, env *connector.Env, target string, properties ...string) Connected {
 	spec := connector.Spec{Topics: []string{target}, Properties: map[string]string{}}
 	for pair := range slices.Chunk(properties, 2) {

@@ -73,7 +73,7 @@ func (p Place) expect(t *testing.T, last int) {
 // crash lets a publisher die or pause. Another one takes over, and then the first continues if it can (K2, K10, K12).
 func (p Place) crash(t *testing.T, o Order) {
 	if o.Point == crashpoint.CommitSent {
-		o.Nth = 2 // the first is the initial marker's
+		o.Nth = 2 // the first hit belongs to the initial marker
 	}
 	p.complete(t, 1, 2)
 	p.complete(t, 3)

@@ -29,8 +29,8 @@ func isSavepoint(c *checkpoint) bool {
 	return c.GetKind() == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 }
 
-// These return the sizes of a subtask's part in bytes. State in the log is not uploaded, so its changes count as the checkpointed
-// bytes.
+// These functions return the sizes of a subtask's part in bytes. State in the log is not uploaded, so its changes count as the
+// checkpointed bytes.
 func checkpointedBytes(a *ack) uint64 { return cmp.Or(a.UploadedBytes, a.FlushedBytes) }
 func nothing(*ack) uint64             { return 0 }
 
@@ -202,8 +202,8 @@ func (a *API) checkpointDetails(r *http.Request, j *job) (any, error) {
 	return o, nil
 }
 
-// parts returns the numbers of a subtask in a checkpoint, or their summaries, as formatted by figure. Flink nests both in the same
-// way, but names the field of the snapshot times differently.
+// parts returns the numbers of a subtask in a checkpoint, or their summaries, as formatted by the function figure. Flink nests both
+// in the same way, but names the field of the snapshot times differently.
 func parts(c *checkpoint, timesField string, figure func(func(*ack) uint64) any) object {
 	ms := func(us func(*holdfastv1.SubtaskCheckpointTimes) uint64) any {
 		return figure(func(a *ack) uint64 { return us(a.Times) / 1000 })

@@ -49,7 +49,7 @@ func listed(r *http.Request, name string) []string {
 	return strings.FieldsFunc(strings.Join(r.URL.Query()[name], ","), func(c rune) bool { return c == ',' })
 }
 
-// answer returns the values named by the parameter get, or the available names if the parameter is missing.
+// answer returns the values named by the query parameter "get", or the available names if the parameter is missing.
 func answer[V any](r *http.Request, all map[string]V, show func(V) object) []object {
 	out, asked := []object{}, listed(r, "get")
 	if len(asked) == 0 {

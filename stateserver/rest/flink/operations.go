@@ -26,7 +26,7 @@ const (
 const (
 	// idDigits is the length of Flink's ids.
 	idDigits = 32
-	// disposed is the id of every disposal, since a disposal finishes before its response is sent.
+	// The constant disposed is the id of every disposal, since a disposal finishes before its response is sent.
 	disposed = "00000000000000000000000000000000"
 	// maxTriggers limits how many caller-chosen ids a node remembers.
 	maxTriggers = 1024

@@ -37,8 +37,8 @@ const (
 // maxJavaString keeps a string below the stream's limit of 64 KiB. A byte of UTF-8 takes at most two bytes there.
 const maxJavaString = 16 << 10
 
-// serializedThrowable returns an org.apache.flink.util.SerializedThrowable with its texts. Java leaves fields that the stream omits
-// null.
+// serializedThrowable returns an org.apache.flink.util.SerializedThrowable with its texts. Fields that the stream omits stay null
+// in Java.
 func serializedThrowable(class, message, trace string) []byte {
 	b := append([]byte(streamHeader), tcObject)
 	b = appendClass(b, "org.apache.flink.util.SerializedThrowable", 7284183123441947635, "fullStringifiedStackTrace", "originalErrorClassName")

@@ -34,7 +34,7 @@ func (j *job) recordsOf(v *vertex, totals []*holdfastv1.OperatorTotals) (n recor
 	return n
 }
 
-// ofSubtasks is ofVertex for a handler that needs the records of each subtask. The counters come from the newest completed
+// ofSubtasks is like ofVertex, for a handler that needs the records of each subtask. The counters come from the newest completed
 // checkpoint.
 func (a *API) ofSubtasks(h func(*http.Request, *job, *vertex) (any, error)) handler {
 	return a.ofVertex(func(r *http.Request, j *job, v *vertex) (any, error) {

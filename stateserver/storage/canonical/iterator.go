@@ -74,7 +74,8 @@ func (it *Iterator) load() bool {
 	return true
 }
 
-// decode decodes one entry from rest. A block with the right checksum and wrong contents was not written by a Writer.
+// decode decodes one entry from the unread rest of the block. A block with the right checksum and wrong contents was not written by
+// a Writer.
 func (it *Iterator) decode() bool {
 	group, n := binary.Uvarint(it.rest)
 	if n <= 0 || group > uint64(it.block.last-it.keyGroup) {

@@ -114,13 +114,13 @@ func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 		return nil
 	}
 	if uint32(state) < c.open.state || keyGroup < c.open.last || keyGroup == c.open.last && bytes.Compare(key, c.lastKey) <= 0 {
-		// The keys are not quoted, because the role look can see why a checkpoint failed.
+		// The keys are not quoted, because a user with the role look can see why a checkpoint failed.
 		return fmt.Errorf("%w: a key of state %d, key group %d came after one of state %d, key group %d", ErrOrder, state, keyGroup, c.open.state, c.open.last)
 	}
 	return nil
 }
 
-// flush writes the block. It keeps the state and last key group in open, for check.
+// flush writes the block. It keeps the state and last key group in the field open, where the method check reads them.
 func (c *Writer) flush() {
 	if c.open.entries == 0 {
 		return

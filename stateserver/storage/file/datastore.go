@@ -101,7 +101,7 @@ func (d *dataStore) Stat(_ context.Context, name string) (storage.DataFile, erro
 	return d.stat(name, false)
 }
 
-// stat describes a file. plain is set if the name is known to have no link.
+// stat describes a file. The flag plain is set if the name is known to have no link.
 func (d *dataStore) stat(name string, plain bool) (_ storage.DataFile, err error) {
 	target := d.path(name)
 	if !plain {

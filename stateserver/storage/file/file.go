@@ -125,7 +125,7 @@ func escapes(err error) bool {
 	return errors.As(err, &pe) && strings.Contains(pe.Err.Error(), "escapes")
 }
 
-// at returns the path of a name below root.
+// The method at returns the path of a name below the root.
 func (f *files) at(name string) string {
 	if p := path.Join(f.dir, name); p != "" {
 		return filepath.FromSlash(p)

@@ -30,7 +30,7 @@ type mount struct {
 // not accepted as a root.
 var mountPoints sync.Map
 
-// now returns the directory that the path currently refers to.
+// The method now returns the directory that the path currently refers to.
 func (m *mount) now() (*files, error) {
 	path := m.root.Path + "/"
 	is, err := os.Stat(path)

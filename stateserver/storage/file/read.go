@@ -100,8 +100,8 @@ func (f *files) List(ctx context.Context, dir string) iter.Seq2[storage.FileInfo
 	}
 }
 
-// walk visits the regular files below dir until visit returns false. It skips files that vanish meanwhile. It also skips symbolic
-// links and hidden files such as .nfs0001, which Holdfast did not create.
+// walk visits the regular files below dir until the callback returns false. It skips files that vanish meanwhile. It also skips
+// symbolic links and hidden files such as .nfs0001, which Holdfast did not create.
 func (f *files) walk(ctx context.Context, op, dir string, visit func(info storage.FileInfo, temporary bool) (bool, error)) error {
 	if err := f.checkSub(op, dir); err != nil {
 		return err
@@ -205,8 +205,8 @@ func (f *files) removeAll(dir string) (err error) {
 	return err
 }
 
-// removeTree removes a directory with its files, and reports whether it stays. Symbolic links and hidden files stay, with the
-// directories above them. So does the root, which belongs to the administrator.
+// removeTree removes a directory with its files, and reports whether the directory remains. Symbolic links and hidden files stay,
+// with the directories above them. So does the root, which belongs to the administrator.
 func (f *files) removeTree(dir string) (stays bool, err error) {
 	entries, err := fs.ReadDir(f.root.FS(), dir)
 	if err != nil {

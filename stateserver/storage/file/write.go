@@ -39,7 +39,7 @@ func (f *files) Create(ctx context.Context, name string) (storage.Writer, error)
 	return &writer{ctx: ctx, f: f, name: name, temp: temp, dest: dest, file: file}, nil
 }
 
-// createIn creates the file temp in dir. It creates dir if that is missing, even if it was deleted meanwhile.
+// createIn creates a temporary file in dir. It creates dir if that is missing, even if it was deleted meanwhile.
 func (f *files) createIn(dir, temp string) (*os.File, error) {
 	const mode = 0o640
 	if f.isDurable(dir) {

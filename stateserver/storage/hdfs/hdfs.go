@@ -138,7 +138,7 @@ func (t *tree) prepare(options hdfs.ClientOptions, conf hadoopconf.HadoopConf) e
 	return nil
 }
 
-// sizeOf parses a number in Hadoop's configuration, such as 134217728 or 128m. It returns otherwise if there is none.
+// sizeOf parses a number in Hadoop's configuration, such as 134217728 or 128m. It returns the given default if there is no number.
 func sizeOf(text string, otherwise int64) int64 {
 	text = strings.ToLower(strings.TrimSpace(text))
 	factor := int64(1)

@@ -104,7 +104,7 @@ func (t *tree) List(ctx context.Context, dir string) iter.Seq2[storage.FileInfo,
 	}
 }
 
-// walk visits the files below dir until visit returns false.
+// walk visits the files below dir until the callback returns false.
 func (t *tree) walk(ctx context.Context, op, dir string, visit func(info storage.FileInfo, temporary bool) (bool, error)) error {
 	if err := t.checkDir(op, dir); err != nil {
 		return err
@@ -166,8 +166,8 @@ func (t *tree) DeleteAll(ctx context.Context, dir string) error {
 	return t.wrap("delete", dir, err)
 }
 
-// removeTree removes a directory with its files, and reports whether it stays. Hidden files stay, with the directories above them.
-// So does the root of the file system.
+// removeTree removes a directory with its files, and reports whether the directory remains. Hidden files stay, with the directories
+// above them. So does the root of the file system.
 func (t *tree) removeTree(dir string) (stays bool, err error) {
 	entries, err := t.client.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -47,7 +47,7 @@ func Load(ctx context.Context, r *storage.Registry, url string) (*Snapshot, erro
 	return &Snapshot{Metadata: m, Files: s, Dir: dir, SHA256: sum}, nil
 }
 
-// above cuts the last element off a URL.
+// The function above cuts the last element off a URL.
 func above(url string) (rest, last string) {
 	i := strings.LastIndexByte(url, '/')
 	return url[:i], url[i+1:]

@@ -31,7 +31,7 @@ type source struct {
 	credentials.Provider
 	// fixed is set if the credentials never change in this process.
 	fixed bool
-	// must is set if credentials were configured here, so a failure is an error.
+	// The flag must is set if credentials were configured here, so a failure is an error.
 	must bool
 }
 
@@ -72,8 +72,9 @@ type keys struct {
 	mu      sync.Mutex
 	from    *source // nil: none had any yet
 	value   credentials.Value
-	renewAt time.Time // set after a failed renewal; if zero, from decides
-	// refused is set if the server no longer accepts value. before is the value that it refused last.
+	renewAt time.Time // set after a failed renewal; if zero, the source in the field from decides
+	// The flag refused is set if the server no longer accepts the current credentials. The field before holds the credentials that
+	// it refused last.
 	refused bool
 	before  credentials.Value
 }
@@ -158,7 +159,7 @@ func (k *keys) IsExpired() bool {
 	}
 }
 
-// refuse notes that the server no longer accepts the credentials. renews reports whether new ones may be available.
+// refuse notes that the server no longer accepts the credentials. The result renews reports whether new ones may be available.
 func (k *keys) refuse() (renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -176,7 +177,7 @@ func (k *keys) anonymous() bool {
 	return k.from == nil
 }
 
-// where describes for messages where the credentials came from, or where none were found.
+// The method where describes, for use in messages, where the credentials came from or where none were found.
 func (k *keys) where() string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -40,7 +40,7 @@ func (b *bucket) wrap(op, name string, err error) error {
 	return e // a network or context error, which may be transient
 }
 
-// rows lists the responses that mean more than their status.
+// The table rows lists the responses that mean more than their status.
 var rows = []struct {
 	codes  []string
 	kind   error

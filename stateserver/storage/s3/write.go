@@ -24,14 +24,14 @@ const (
 	// A file that outgrows smallFile moves into one of the buffers.
 	smallFile = 1 << 20
 
-	// partSize times the 10,000 parts that S3 allows is the largest file, 156 GiB.
+	// partSize is the size of a part. With the 10,000 parts that S3 allows, the largest file has 156 GiB.
 	partSize = 16 << 20
 
 	// partsAtOnce is how many parts of each file are uploaded at a time.
 	partsAtOnce = 2
 )
 
-// buffers each hold a file that fits one request.
+// Each of the buffers holds a file that fits into one request.
 var buffers = sync.Pool{New: func() any { return new([singlePut]byte) }}
 
 // errGivenUp ends an upload.

@@ -27,7 +27,7 @@ type Config struct {
 	Large int
 }
 
-// begun is large enough that every storage has flushed some bytes before Commit.
+// The size begun is large enough that every storage has flushed some bytes before Commit.
 const begun = 11 << 20
 
 // Run runs the suite that every storage with files must pass.

@@ -34,7 +34,7 @@ type reader struct {
 	decoder *messageformat.Decoder
 	splits  []source.Split
 	log     *slog.Logger
-	// memory is nil outside a node. large is set if the last poll of Kafka has had a large message or row.
+	// memory is nil outside a node. The flag large is set if the last poll of Kafka has had a large message or row.
 	memory *budget.Buffer
 	large  bool
 

@@ -59,7 +59,7 @@ func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse
 	return append(out, versions(v)...)
 }
 
-// newestOf returns the view of the newest term, that of a leader if there is one.
+// newestOf returns the view with the newest term, and prefers the view of a leader.
 func newestOf(answers []*holdfastv1.ClusterServiceDescribeResponse) (best *holdfastv1.ClusterServiceDescribeResponse) {
 	for _, a := range answers {
 		if a == nil || len(a.Members) == 0 || a.Membership == holdfastv1.Membership_MEMBERSHIP_REMOVED {
@@ -101,7 +101,8 @@ func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []f
 	majority := voters/2 + 1
 	switch {
 	case there < majority && works:
-		// A leader without a majority steps down quickly, so the others must be reachable for the leader, if not for this command.
+		// A leader without a majority steps down quickly, so the leader must be able to reach the other nodes, even if this command
+		// cannot.
 	case there < majority:
 		out = append(out, finding{levelError, "NO_QUORUM", "", fmt.Sprintf("%d of %d voters answer, %d are needed: nothing can be written or read", there, voters, majority),
 			"start the nodes that are down; if the disks of a majority are lost: holdfast snapshot restore"})
@@ -168,7 +169,7 @@ func versions(v statusView) []finding {
 	return []finding{{levelNote, "VERSIONS", "", "nodes run different versions: " + strings.Join(parts, "; "), "finish the upgrade (docs/upgrades.md)"}}
 }
 
-// printFindings writes one line a finding, or that all is well.
+// printFindings writes one line for each finding, or a line saying that all is well.
 func printFindings(w io.Writer, findings []finding) error {
 	if len(findings) == 0 {
 		_, err := fmt.Fprintln(w, "all is well")

@@ -61,8 +61,8 @@ works but has a problem, and 4 if it does not work.`,
 	return cmd
 }
 
-// showLocalStatus shows the status of a local cluster. It fails if no node answers, as the status by address does, unless the user
-// named the directory.
+// showLocalStatus shows the status of a local cluster. Like statusByAddress, it fails if no node answers, unless the user named the
+// directory.
 func (a *Commands) showLocalStatus(ctx context.Context, watch, check, named bool, c *nodes.Cluster) error {
 	client, err := c.ClientTLS().Open()
 	if err != nil {
@@ -120,7 +120,7 @@ type memberView struct {
 	dir string
 	// asked is the address, among those given to the command, at which the node answered.
 	asked string
-	// elsewhere is set if the node answers at asked but not at ClientAddress.
+	// elsewhere is set if the node answers at the address in the field asked, but not at ClientAddress.
 	elsewhere bool
 	// cutOff is why a request to this node did not reach the leader that it knows.
 	cutOff string

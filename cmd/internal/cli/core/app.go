@@ -35,7 +35,7 @@ type App struct {
 	TLSFlags TLSFlags
 	output   string
 	noColor  bool
-	// CompleteWithin bounds completion, 0 for the default.
+	// CompleteWithin limits how long shell completion may take. Zero selects the default.
 	CompleteWithin time.Duration
 	Patience       time.Duration
 

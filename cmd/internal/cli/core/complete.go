@@ -45,8 +45,8 @@ func (a *App) AskCluster(f func(ctx context.Context, c *connect.Cluster) ([]stri
 	return words, NoFiles
 }
 
-// CompleteJobs completes the first argument with the names of the jobs that fits accepts. next, if set, completes the later
-// arguments.
+// CompleteJobs completes the first argument with the names of the jobs that the function fits accepts. If the function next is set,
+// it completes the later arguments.
 func (a *App) CompleteJobs(fits func(holdfastv1.JobStatus) bool, next Completion) Completion {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {

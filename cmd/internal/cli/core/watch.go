@@ -35,8 +35,8 @@ type Screen struct {
 	Last bool
 }
 
-// ShowOrWatch prints one screen, or with --watch every screen that differs from the previous one. It refreshes whenever
-// changes signals, or periodically if changes is nil.
+// ShowOrWatch prints one screen, or with --watch every screen that differs from the previous one. It refreshes whenever the channel
+// changes delivers a value, or periodically if that channel is nil.
 func (a *App) ShowOrWatch(ctx context.Context, watch bool, changes <-chan struct{}, look func(context.Context) (Screen, error)) error {
 	first, err := look(ctx)
 	if err != nil {

@@ -239,7 +239,7 @@ func (v descriptionView) attempt(uid string, subtask uint32, index uint64) strin
 		return fmt.Sprint(n)
 	}
 	if len(v.SubtaskList) == 1 {
-		// Every restart of the job was one of this subtask.
+		// Every restart of the job also restarted this subtask.
 		newest := before(v.SubtaskList[0].Attempt) + 1
 		return fmt.Sprint(n + max(int(v.Restarts)+1-newest, 0))
 	}

@@ -69,7 +69,7 @@ type operatorView struct {
 	Declared  uint32   `json:"declared_parallelism,omitempty"`
 	Connector string   `json:"connector,omitempty"`
 	Topics    []string `json:"topics,omitempty"`
-	// TopicPattern, instead of Topics.
+	// TopicPattern is set instead of Topics if the source selects its topics by a pattern.
 	TopicPattern string            `json:"topic_pattern,omitempty"`
 	States       map[string]string `json:"states,omitempty"`
 	// OperatorStates lists the states without a key.
@@ -108,7 +108,7 @@ type descriptionView struct {
 	Locked      bool             `json:"locked,omitempty"`
 	// Totals are by operator, since the first generation began.
 	Totals []totalsView `json:"totals,omitempty"`
-	// Owner is the user whose quota the job counts against, and Usage what is used of each quota.
+	// Owner is the user whose quotas the job counts against. Usage shows how much of each quota is in use.
 	Owner string       `json:"owner,omitempty"`
 	Usage []view.Usage `json:"usage,omitempty"`
 

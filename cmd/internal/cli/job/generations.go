@@ -164,7 +164,7 @@ func hasWorked(g *holdfastv1.Generation) bool {
 		(reason == holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED || reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED)
 }
 
-// givenUp lists the states that the specification was has and now lacks.
+// givenUp lists the states that the earlier specification has and the current one lacks.
 func givenUp(was, now *holdfastv1.JobSpec) (gone []string) {
 	there := map[string]bool{}
 	for _, s := range stateNames(now) {

@@ -94,7 +94,7 @@ type savepointView struct {
 	CheckpointAgeMs int64 `json:"checkpoint_age_ms,omitempty"`
 	// Status is the job's status after stop or cancel.
 	Status string `json:"status,omitempty"`
-	// UnpublishedUnits of output of the job's exactly-once sinks wait to be published.
+	// UnpublishedUnits counts the units of output that the job's exactly-once sinks have not published yet.
 	UnpublishedUnits int `json:"unpublished_units,omitempty"`
 }
 

@@ -59,7 +59,7 @@ type seekView struct {
 	Source string          `json:"source"`
 	DryRun bool            `json:"dry_run"`
 	Splits []seekSplitView `json:"splits"`
-	// Skipped and Again count offsets, not all of which have a record.
+	// Skipped and Again count offsets. Some of those offsets may have no record.
 	Skipped int64 `json:"skipped"`
 	Again   int64 `json:"again"`
 	// hasState is set if the job has state, in which records that are read again may count twice.
@@ -154,7 +154,8 @@ func sourceOf(d *holdfastv1.JobDescription, uid *string) (*holdfastv1.SourceSpec
 	return nil, exit.Errorf(exit.Usage, "name one of the sources of the job with --source: %s", strings.Join(uids, ", "))
 }
 
-// firstMs is in 1973: smaller numbers are offsets or seconds, and as times they would mean the first record.
+// firstMs is the smallest number that is accepted as a time in milliseconds (a day in 1973). Smaller numbers are offsets or
+// seconds, and as times they would select the first record.
 const firstMs = 100_000_000_000
 
 // seekTarget reads --to.

@@ -16,7 +16,7 @@ type totalsView struct {
 	RecordsIn   uint64 `json:"records_in"`
 	RecordsOut  uint64 `json:"records_out"`
 	view.Dropped
-	// LateEmitted went to a side output.
+	// LateEmitted counts the late records that went to a side output.
 	LateEmitted uint64       `json:"late_emitted"`
 	Revised     uint64       `json:"revised"`
 	Withdrawn   uint64       `json:"withdrawn"`

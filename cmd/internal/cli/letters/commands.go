@@ -117,7 +117,7 @@ func (t tally) add(l deadletters.Letter) {
 	}
 }
 
-// write prints the counts. ready says what has become of the letters that were ready.
+// write prints the counts. The parameter ready says what has become of the letters that were ready.
 func (t tally) write(w io.Writer, ready string) error {
 	text := fmt.Sprintf("%d %s, %d replayed earlier\n", t.statuses[deadletters.Ready], ready, t.statuses[deadletters.Replayed])
 	for _, reason := range slices.Sorted(maps.Keys(t.reasons)) {

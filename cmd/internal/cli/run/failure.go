@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
-// repeatedFailure returns a failure of user code that a bounded job has had twice at the same place since a time, or nil.
+// repeatedFailure returns a failure of user code that has occurred twice at the same place in a bounded job since the given time,
+// or nil if there is none.
 func repeatedFailure(job *holdfastv1.JobDescription, since time.Time) *holdfastv1.Error {
 	if slices.ContainsFunc(job.GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Source != nil && !traits.Ends(o.Source) }) {
 		return nil

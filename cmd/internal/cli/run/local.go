@@ -165,7 +165,8 @@ func layOutLocal(dir string, f runFlags) (c *nodes.Cluster, err error) {
 	return c, core.AllowData(c, append([]string{"."}, f.dataRoots...)...)
 }
 
-// localDefaults returns the variables that let a job of any size survive its node, for the keys that the user has not set.
+// localDefaults returns the environment variables that let a job of any size survive a restart of its node. It leaves out the
+// settings that the user has made.
 func localDefaults(c *nodes.Cluster) (env []string) {
 	given := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()})
 	for key, value := range map[string]string{

@@ -48,8 +48,7 @@ type runner struct {
 	jobName string
 	// submission is the id that the processes of this run submit their job with.
 	submission string
-	// before has the jobs that existed before the run, by id, and whether
-	// they had ended.
+	// before holds the jobs that existed before the run, by id, and records whether each had ended.
 	before map[string]bool
 	// localSince is when a run on a private node began. It is zero on a cluster.
 	localSince time.Time
@@ -126,7 +125,7 @@ func (r *runner) run(ctx context.Context) error {
 	return r.outcome(ctx, <-done)
 }
 
-// watch returns when the job has ended or ctx has.
+// watch returns when the job or ctx has ended.
 func (r *runner) watch(ctx context.Context) {
 	for jobs.Pause(ctx, jobPoll) == nil {
 		if r.knowsJob(ctx) && r.look(ctx) {

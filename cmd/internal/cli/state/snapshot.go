@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// openSnapshotState opens the state of the checkpoint or savepoint that the flags name, and sets d to its decoder. Without typed keys
-// it reads all keys.
+// openSnapshotState opens the state of the checkpoint or savepoint that the flags name, and sets d to its decoder. If the user gave
+// no keys, it reads all keys.
 func (f *stateFlags) openSnapshotState(ctx context.Context, c *connect.Cluster, d *values.Decoder, typed []string, keysOnly bool) (r *snapshots.Reader, keys [][]byte, _ error) {
 	description, err := snapshots.Describe(ctx, c, f.Path())
 	if err != nil {

@@ -22,11 +22,11 @@ type Checkpoint struct {
 	Retained     bool   `json:"retained"`
 	Reason       *Error `json:"reason,omitempty"`
 	Kind         string `json:"kind"`
-	// UploadedBytes were written for this checkpoint alone.
+	// UploadedBytes counts the bytes that were written for this checkpoint alone.
 	UploadedBytes uint64 `json:"uploaded_bytes"`
 	// Path is the directory of its files, for holdfast run --from-savepoint.
 	Path string `json:"path,omitempty"`
-	// Savepoint is where its savepoint is, or SavepointError why there is none.
+	// Savepoint is the location of the checkpoint's savepoint. SavepointError says why there is no savepoint.
 	Savepoint      string `json:"savepoint,omitempty"`
 	SavepointError *Error `json:"savepoint_error,omitempty"`
 }

@@ -32,7 +32,7 @@ type Sink struct {
 	BootstrapServers string   `json:"bootstrap_servers,omitempty"`
 	Connector        string   `json:"connector,omitempty"`
 	URL              string   `json:"url,omitempty"`
-	// RejectedRows were skipped or kept as dead letters. DroppedFields had no column.
+	// RejectedRows counts the rows that were skipped or kept as dead letters. DroppedFields counts the fields that had no column.
 	RejectedRows  uint64 `json:"rejected_rows,omitempty"`
 	DroppedFields uint64 `json:"dropped_fields,omitempty"`
 	// Traits say which flags can redirect the sink.

@@ -99,7 +99,7 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 }
 
-// handle answers with the schema whose id find returns, or with the error code.
+// handle answers with the schema whose id the function find returns, or with the error code.
 func (r *Registry) handle(pattern string, errorCode int, find func(request *http.Request, subject string) int) {
 	r.mux.HandleFunc(pattern, func(w http.ResponseWriter, request *http.Request) {
 		subject := request.PathValue("subject")

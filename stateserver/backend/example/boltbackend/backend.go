@@ -33,8 +33,8 @@ func New(env backend.Env) (backend.Backend, error) {
 	return &Backend{dir: env.Dir}, nil
 }
 
-// mapBytes is the address space that a file is mapped into, and so the size of the largest state. It is reserved up front, because
-// growing it would make a writer wait for readers, including snapshots.
+// mapBytes is the address space that a file is mapped into, and therefore the size of the largest state. It is reserved up front,
+// because growing it would make a writer wait for readers, including snapshots.
 const mapBytes = 16 << 30
 
 // Open implements backend.Backend.

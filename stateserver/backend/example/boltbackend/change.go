@@ -17,8 +17,7 @@ type change struct {
 	key    []byte
 }
 
-// section applies one section. keyedstate.StateConfig.Combine is what every backend does
-// with a key.
+// section applies one section. keyedstate.StateConfig.Combine computes each new value, as in every backend.
 func (c *change) section(n int, sec *keyedstate.Section, hashes []uint64) error {
 	s := c.s
 	state, named := s.check.StateOf(n), s.check.GroupOf(n)

@@ -190,7 +190,7 @@ func (s *State) Load(ctx context.Context, from backend.Entries) error {
 	return from.Err()
 }
 
-// load adds some entries; more is false at the end.
+// load adds some entries. The result more is false when no entries are left.
 func (c *change) load(from backend.Entries) (more bool, err error) {
 	c.bucket.FillPercent = 0.9 // they come in order
 	for range loadEntries {

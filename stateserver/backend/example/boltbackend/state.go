@@ -26,7 +26,7 @@ type State struct {
 	totals []total    // by index in cfg.States
 }
 
-// total is what a state holds.
+// total is the size of a state's contents.
 type total struct{ bytes, entries int64 }
 
 var bucketName = []byte("entries")
@@ -117,8 +117,8 @@ func (s *State) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []
 	return err
 }
 
-// groupOf returns the key group of a key: the one that the caller named, relative to
-// the subtask's first, or that of the hash.
+// groupOf returns the key group of a key: the one that the caller named, relative to the subtask's first group, or else the group
+// that the key's hash selects.
 func (s *State) groupOf(named int, hash uint64) (uint32, error) {
 	if named >= 0 {
 		return s.cfg.Start + uint32(named), nil

@@ -12,8 +12,8 @@ const longestMonthMs = 32 * 24 * 3_600_000 // with room for a change of the cloc
 
 // completeThrough returns the time up to which the sink has all its rows, once its subtasks have passed a data time (rule U9).
 //
-// The timestamps of later rows are newer than that data time, except within a window's lateness. But a column may have the time of any
-// record that a window or a join before the sink still holds, or the start of its window.
+// The timestamps of later rows are newer than that data time, except within a window's lateness. But a column may have the time of
+// any record that a window or a join upstream of the sink still holds, or the start of its window.
 func (t *target) completeThrough(dataTime int64) int64 {
 	if dataTime == math.MaxInt64 {
 		return dataTime

@@ -48,8 +48,8 @@ func (s *staging) unknownColumn(l level, present bool) (key, problem string) {
 		l.column, spelling.Suggest(l.column, names))
 }
 
-// hiddenColumn describes the mistake if a directory of time has the name of a column with another value. Other readers then fail, or
-// take the directory's value for the column.
+// hiddenColumn describes the mistake if a time directory is named after a column that has a different value. Other readers then
+// fail, or take the directory's value for the column.
 func (s *staging) hiddenColumn() (key, problem string) {
 	for fields := rows.Fields(s.sample); fields.Next(); {
 		name := string(fields.Name)

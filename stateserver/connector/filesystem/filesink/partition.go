@@ -19,12 +19,12 @@ const (
 	quarter = 15 * time.Minute
 )
 
-// layouts has the directories of each function of time.
+// layouts maps each time function to the format of its directories.
 var layouts = map[string]string{"month": "month=2006-01/", "date": "date=2006-01-02/", "day": "date=2006-01-02/", "hour": "date=2006-01-02/hour=15/"}
 
 var function = regexp.MustCompile(`^(\w+)\s*\(\s*(.*?)\s*\)$`)
 
-// A level is one entry of partition-by. A function of time has a layout, and no column if it takes the event time.
+// A level is one entry of partition-by. A time function has a layout, and no column if it takes the event time.
 type level struct{ column, layout string }
 
 func parseLevels(entries []string) (levels []level, _ error) {
@@ -61,7 +61,8 @@ type partitioner struct {
 	// dir is the last row's directory, which is empty or ends with a slash. timed is set if the row has a time partition.
 	dir   []byte
 	timed bool
-	// at is the quarter of an hour of the last row's time, and timeDir holds its directories, formatted with layout.
+	// The field at is the quarter of an hour that contains the last row's time. timeDir holds the directories for that time,
+	// formatted with the field layout.
 	at              time.Time
 	timeDir, layout string
 }

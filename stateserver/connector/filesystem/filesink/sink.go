@@ -140,7 +140,8 @@ func explain(url string, err error) error {
 	return err
 }
 
-// withoutPartitions returns err, unless its cause e names a partition, whose directories have values of rows. Then only the base name stays.
+// withoutPartitions returns err unchanged unless its cause e names a file in a partition. The names of partition directories
+// contain values of rows, so only the file's base name is kept then.
 func withoutPartitions(url string, e *storage.Error, err error) error {
 	name := strings.TrimPrefix(e.URL, url)
 	if !strings.Contains(name, "=") {

@@ -49,7 +49,7 @@ type staging struct {
 	partitions  []*partition
 	writing     []*partition
 	letters     storage.Stager
-	// sample is the first row that has a partition, and sampleTime its directories of time.
+	// sample is the first row that has a partition, and sampleTime holds that row's time directories.
 	sample     []byte
 	sampleTime string
 
@@ -120,8 +120,9 @@ func (s *staging) partitionOf(r publish.Row) (*partition, error) {
 // yieldRow takes a row with the number of its partition.
 type yieldRow func(partition int, r publish.Row) error
 
-// writeAll writes the rows of maxOpen partitions, numbered from first on. It spills the other rows to local files by the next digit of their
-// partition's number, whose weight is unit, and then does the same with each of those files.
+// writeAll writes the rows of maxOpen partitions, starting at the partition number in the parameter first. It spills the other rows
+// to local files by the next digit of their partition's number, and then does the same with each of those files. The parameter unit
+// is the weight of that digit.
 func (s *staging) writeAll(ctx context.Context, first, unit int, each func(yieldRow) error) error {
 	var spills [maxOpen]spill
 	defer func() {
@@ -171,7 +172,7 @@ func (s *staging) write(ctx context.Context, p *partition, r publish.Row) (err e
 	return s.limitMemory()
 }
 
-// limitMemory flushes the file that buffers most if all together buffer too much.
+// limitMemory flushes the file with the largest buffer if all buffers together are too large.
 func (s *staging) limitMemory() error {
 	var total, most int64
 	var largest rows.Writer

@@ -45,7 +45,7 @@ type target struct {
 	checked bool
 	laidOut bool   // the partition layout has been checked against the rows of a commit
 	number  uint64 // the number of the newest known record
-	// finished is that record's marker, once this publisher has revealed its files.
+	// The field finished is the marker of the newest known record, once this publisher has revealed its files.
 	finished *publish.Marker
 }
 
@@ -194,7 +194,7 @@ func (t *target) finish(ctx context.Context, r record, m publish.Marker) error {
 	return nil
 }
 
-// obsolete reports whether a staged file belongs to a commit of this sink whose number is taken.
+// obsolete reports whether a staged file belongs to a commit of this sink whose number has already been used.
 func (t *target) obsolete(base string) bool {
 	rest, ours := strings.CutPrefix(base, t.prefix)
 	digits, _, _ := strings.Cut(rest, "-")

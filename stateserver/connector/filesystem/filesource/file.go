@@ -73,7 +73,7 @@ type content struct {
 	// body is nil, or continues at offset.
 	body   io.ReadCloser
 	offset int64
-	// err is the store's last error. A format may report it as damage, which it is not.
+	// err is the store's last error. It is kept because a format may wrongly report such an error as damage.
 	err error
 }
 
@@ -85,7 +85,7 @@ func (c *content) ReadAt(p []byte, offset int64) (int, error) {
 	if offset < 0 {
 		return 0, errors.New("the file refers to an offset before its start")
 	}
-	// A request may have timed out while the job was not taking records, so its error only leads to a new one.
+	// A request may have timed out while the job was not taking records, so its error only leads to a new request.
 	if n > 0 && (c.body == nil || c.offset != offset || c.fill(p[:n]) != nil) {
 		if err := c.request(p[:n], offset); err != nil {
 			c.err = err

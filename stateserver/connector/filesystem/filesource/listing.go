@@ -113,7 +113,8 @@ func (r *reader) enqueue(found map[fileID]*file) {
 	}
 }
 
-// updateEnds sets the end of each split to its offset plus the unread bytes of its files. took is the duration of the listing.
+// updateEnds sets the end of each split to its offset plus the unread bytes of its files. The parameter took is the duration of the
+// listing.
 func (r *reader) updateEnds(took time.Duration) {
 	ends := slices.Clone(r.offsets)
 	for _, f := range r.queue {

@@ -17,8 +17,8 @@ const maxPathBytes = 2048
 // path is one of the paths of a source. Without a wildcard it may name a file or a directory, which only a listing can tell.
 type path struct {
 	env *connector.Env
-	// dir is the directory to list, or empty. If pattern is not nil, it selects names below dir, which have at most depth elements unless
-	// that is 0.
+	// dir is the directory to list, or empty. If pattern is not nil, it selects names below dir. The field depth limits the number
+	// of elements in those names, and 0 means no limit.
 	dir     string
 	pattern *regexp.Regexp
 	depth   int
@@ -68,7 +68,7 @@ func (p path) place() string {
 	return strings.TrimSuffix(p.dir, "/") + "/"
 }
 
-// list calls take with each file of the path, until take returns an error.
+// list calls the function take with each file of the path, until that function returns an error.
 func (p path) list(ctx context.Context, take func(*file) error) error {
 	if p.name != "" {
 		switch f, err := p.stat(ctx); {

@@ -42,7 +42,8 @@ type reader struct {
 	converter *rows.Converter
 	// batches is the memory of the batches in flight, and decoding is the memory of the open file.
 	batches, decoding *budget.Buffer
-	// indexOf has the index in options.Splits for each partition of the reader, and offsets count the bytes read of each split.
+	// indexOf has the index in options.Splits for each partition of the reader, and the field offsets counts the bytes read from
+	// each split.
 	indexOf map[uint32]int
 	offsets []int64
 
@@ -66,7 +67,8 @@ type reader struct {
 	readFrom        time.Time
 	othersHaveFiles bool
 
-	// mu guards ends, which are -1 before the first listing, and endsUntil, which is zero if they never become stale.
+	// mu guards the fields ends and endsUntil. The ends are -1 before the first listing, and endsUntil is zero if they never become
+	// stale.
 	mu        sync.Mutex
 	ends      []int64
 	endsUntil time.Time
@@ -251,7 +253,7 @@ func (r *reader) leave(f *file, cause error) (err error) {
 	ofStore, done := r.content.storeError(), true
 	switch cause = cmp.Or(ofStore, cause); {
 	case errors.Is(cause, storage.ErrChanged) || errors.Is(cause, storage.ErrNotFound):
-		if done = r.cursors[f.id].Position != nil; done { // else the next listing finds the new version
+		if done = r.cursors[f.id].Position != nil; done { // otherwise the next listing finds the new version
 			err = r.gap(f.id, gapChanged, f.url+" has changed or vanished before all of it was read")
 		} else if errors.Is(cause, storage.ErrChanged) {
 			r.postpone(f)

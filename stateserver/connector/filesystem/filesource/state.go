@@ -21,7 +21,7 @@ type cursor struct {
 	Bytes    int64  `json:"bytes"`
 }
 
-// finished is the record of a file that has been read completely.
+// The type finished records a file that has been read completely.
 type finished struct {
 	// version is a hash, which only decides whether a change is reported.
 	version uint16

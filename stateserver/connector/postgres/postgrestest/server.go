@@ -36,7 +36,7 @@ type Server struct {
 	process  *child.Process
 }
 
-// Start creates and starts a server. settings are lines of postgresql.conf.
+// Start creates and starts a server. The settings are lines of postgresql.conf.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "holdfast-postgres-") // the server's user cannot enter t.TempDir
@@ -150,7 +150,7 @@ func (s *Server) WriteFile(name, content string) {
 	s.own(filepath.Join(s.dir, name))
 }
 
-// nobody is the user that runs the servers if the tests run as root, which the servers refuse.
+// The user nobody runs the servers if the tests run as root, because the servers refuse to run as root.
 const nobody = 65534
 
 func (s *Server) own(path string) {

@@ -53,7 +53,7 @@ type Reader interface {
 	// Add starts reading more splits, from StartOffset and, if they are bounded, up to StopOffset. In batches and positions, their
 	// indexes follow those of the existing splits.
 	Add([]source.Split)
-	// Poll appends up to most records to b, and stops soon after maxBytes bytes.
+	// Poll appends records to b, up to the number in the parameter most, and stops soon after maxBytes bytes.
 	//
 	// # Errors
 	//

@@ -8,7 +8,7 @@ type Generations struct {
 	Notify func() // as in sink.OpenOptions
 
 	mu sync.Mutex
-	// open holds the number of open records of each generation, from first to the current one.
+	// The field open holds the number of open records of each generation, from the oldest open generation to the current one.
 	open  []int
 	first uint64
 	err   error

@@ -30,8 +30,8 @@ func inOrder(aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) []kms
 }
 
 // wholeBatches trims a broker's data to complete batches. It also returns the offset after those batches and the leader epoch of
-// the last one, or -1 for both if there is none. It leaves damaged data for nextBatch to report, which knows the preceding records.
-// The same goes for a truncated first batch, which no broker has sent since KIP-74.
+// the last one, or -1 for both if there is none. Damaged data is left for nextBatch to report, because nextBatch knows the
+// preceding records. The same goes for a truncated first batch, which no broker has sent since KIP-74.
 func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	next, epoch = -1, -1
 	for at := 0; ; {
@@ -54,7 +54,7 @@ func wholeBatches(raw []byte) (whole []byte, next int64, epoch int32) {
 	}
 }
 
-// nextBatch loads the records of the answer's next batch, which may be empty. more is false if no batch is left.
+// nextBatch loads the records of the answer's next batch, which may be empty. The result more is false if no batch is left.
 func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err error) {
 	if len(a.raw) == 0 {
 		return false, nil

@@ -30,12 +30,12 @@ type unpacker struct {
 	awaited bool
 }
 
-// newUnpacker returns an unpacker for batches whose uncompressed size does not exceed the limit most.
+// newUnpacker returns an unpacker for batches whose uncompressed size does not exceed the given limit.
 func newUnpacker(most int) *unpacker {
 	return &unpacker{most: most, byBound: map[int]kgo.Decompressor{}}
 }
 
-// within returns a decompressor with the given size limit.
+// The method within returns a decompressor with the given size limit.
 func (u *unpacker) within(bound int) kgo.Decompressor {
 	if d := u.byBound[bound]; d != nil {
 		return d

@@ -32,7 +32,8 @@ type Ends struct {
 	begun bool
 	ends  []*end
 	busy  map[int32]bool // brokers with a request in flight
-	// partitions has the number of partitions of each topic, and grown is set when one of those numbers has increased.
+	// The field partitions has the number of partitions of each topic. The flag grown is set when one of those numbers has
+	// increased.
 	partitions map[string]int
 	grown      bool
 }
@@ -42,7 +43,8 @@ type end struct {
 	name
 	leader int32
 	offset int64
-	// asked is when the request was sent, and at is when its answer arrived. They are zero if there is no answer.
+	// The field asked is when the request was sent, and the field at is when its answer arrived. They are zero if there is no
+	// answer.
 	asked, at time.Time
 }
 

@@ -38,7 +38,7 @@ type partition struct {
 	topicID [16]byte
 	// clusterID is the id of the cluster, or empty if unknown. It is checked for topics that have no id.
 	clusterID string
-	// replica is the broker to read from instead of the leader, or -1. reconsider is when that choice expires.
+	// replica is the broker to read from instead of the leader, or -1. The field reconsider is when that choice expires.
 	replica    int32
 	reconsider time.Time
 	held       int   // number of answers that Poll has not taken yet
@@ -81,7 +81,7 @@ func (p *partition) advance(next int64, epoch int32) {
 const (
 	// replicaAge is how long a replica is read before the leader may name a better one, like Kafka's metadata.max.age.ms.
 	replicaAge = 5 * time.Minute
-	// shunned is how long the leader is read after a replica failed.
+	// The constant shunned is how long the reader stays with the leader after a replica has failed.
 	shunned = time.Minute
 )
 

@@ -54,7 +54,7 @@ type Reader struct {
 	memory  *budget.Buffer // nil outside a node
 
 	current *answer // the answer that Poll is reading, or nil between answers
-	given   int     // records taken from current in this turn
+	given   int     // records taken from the current answer in this turn
 	rows    []source.Row
 	ready   chan struct{} // signalled when an answer has arrived
 
@@ -122,7 +122,7 @@ func (r *Reader) notify() {
 	}
 }
 
-// all returns the partitions; the slice is only appended to.
+// The method all returns the partitions. The slice is only appended to.
 func (r *Reader) all() []*partition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,8 +155,8 @@ func (r *Reader) Done() bool {
 	return true
 }
 
-// Poll appends up to most records to b. It stops after the record that exceeds maxBytes, which may be at most 1 GiB. It returns as soon as it
-// has records, and returns without any after a short while or when ctx ends.
+// Poll appends records to b, up to the number in the parameter most. It stops after the record that exceeds maxBytes, which may be
+// at most 1 GiB. It returns as soon as it has records, and returns without any after a short while or when ctx ends.
 //
 // # Errors
 //

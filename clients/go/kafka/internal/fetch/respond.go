@@ -150,7 +150,7 @@ func (r *Reader) fetched(p *partition, f *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// patient is how many consecutive failures are not reported, because a dead leader is usually replaced soon.
+// The constant patient is how many consecutive failures are not reported, because a dead leader is usually replaced soon.
 const patient = 5
 
 // trouble schedules another request for a partition, to whichever broker leads it then. An error that may be temporary is reported

@@ -81,7 +81,8 @@ final class Accumulators {
     }
 
     /**
-     * Reports whether a copy has collections of the same classes as its original. A TreeSet that is declared as a Set does not.
+     * Reports whether a copy has collections of the same classes as its original. For example, the copy of a TreeSet that is
+     * declared as a Set has another class.
      */
     private static boolean alike(Object original, Object copy) throws IllegalAccessException {
         if (original == copy || original == null || !original.getClass().isInstance(copy)) {

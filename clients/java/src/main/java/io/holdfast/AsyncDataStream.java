@@ -7,9 +7,9 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Applies an {@link AsyncFunction} to any stream. Each subtask has up to {@code capacity} calls in flight, by default 100. The
- * timeout applies to each value, including its retries, and 0 means no timeout. An error or a timeout is a failed record. No call
- * is stored in a checkpoint, so calls are repeated after a restart. Results always have the order of their values, even with the
- * unordered methods.
+ * timeout applies to each value, including its retries, and 0 means no timeout. After an error or a timeout, the record counts as
+ * failed. No call is stored in a checkpoint, so calls are repeated after a restart. Results always have the order of their
+ * values, even with the unordered methods.
  */
 public final class AsyncDataStream {
     private static final int CAPACITY = 100;

@@ -4,7 +4,10 @@ import io.holdfast.functions.*;
 import io.holdfast.runtime.Node;
 import io.holdfast.types.TypeInformation;
 
-/** Functions for operators that the job of another program has left {@code elsewhere}. Both programs name the same types. */
+/**
+ * Holds the functions for operators that another program's job has declared with {@code elsewhere}. Both programs name the same
+ * types.
+ */
 public final class AttachedJob {
     private final StreamExecutionEnvironment env;
     private final String name;

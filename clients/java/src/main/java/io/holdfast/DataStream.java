@@ -96,7 +96,10 @@ public class DataStream<T> {
         return new DataStream<>(env, routed(new Node.Routing(Partitioning.PARTITIONING_REBALANCE, null, null, null)), type);
     }
 
-    /** Sends each value to all subtasks, which keep these states when the stream is connected to another one. */
+    /**
+     * Sends each value to all subtasks. When the stream is connected to another one, each subtask keeps the given broadcast
+     * states.
+     */
     public BroadcastStream<T> broadcast(MapStateDescriptor<?, ?>... states) {
         return new BroadcastStream<>(this, List.of(states));
     }
@@ -165,10 +168,10 @@ public class DataStream<T> {
     }
 
     /**
-     * Passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or a join, such
-     * as an alert. A result is provisional while records may still arrive that change it, for example because the clock has closed its
-     * window during a pause. This holds such a value for as long as necessary, and drops it if it is withdrawn. At the end of the input it
-     * passes on all that it holds.
+     * Passes each value on once, when it can no longer change. Put it before anything that acts on the result of a window or a
+     * join, such as an alert. A result is provisional while records may still arrive that change it, for example because the
+     * clock has closed its window during a pause. This operator holds such a value for as long as necessary, and drops it if it
+     * is withdrawn. At the end of the input it passes on all that it holds.
      */
     public SingleOutputStreamOperator<T> finalResults() {
         return finalResults(Duration.ZERO);
@@ -227,7 +230,7 @@ public class DataStream<T> {
         return new DataStreamSink<>(node, node);
     }
 
-    /** Writes the values to one of the sinks that {@link Sink} names. */
+    /** Writes the values to a sink of one of the kinds that {@link Sink} lists. */
     public DataStreamSink<T> sinkTo(Sink<T> sink) {
         if (sink instanceof KafkaSink<T> kafka) {
             return sinkTo(kafka);

@@ -54,8 +54,8 @@ public final class JoinedStreams<A, B> {
     }
 
     /**
-     * Sets, for an interval join, by how much the time of the right value may differ from the left one's, both bounds
-     * included.
+     * Sets the bounds of an interval join: how much the time of the right value may differ from the time of the left value. Both
+     * bounds are inclusive.
      */
     public JoinedStreams<A, B> between(Duration lower, Duration upper) {
         join.setLowerMs(lower.toMillis()).setUpperMs(upper.toMillis());

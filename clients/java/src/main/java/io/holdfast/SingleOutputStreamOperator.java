@@ -81,7 +81,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         return returns(TypeInformation.of(valueType));
     }
 
-    /** Lets the function of an operator that is {@code elsewhere} have timers. */
+    /** Lets the function of an operator that is declared with {@code elsewhere} have timers. */
     public SingleOutputStreamOperator<T> withTimers() {
         if (!named.step.hasElsewhere()) {
             throw new IllegalStateException("withTimers is only for elsewhere; a function of this program has timers if it has onTimer");

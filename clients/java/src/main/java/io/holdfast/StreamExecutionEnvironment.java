@@ -65,8 +65,8 @@ public final class StreamExecutionEnvironment {
     }
 
     /**
-     * Makes the names of Flink's API mean what they mean in Flink, and selects strict time ({@code pipeline.flink-semantics}). Call it
-     * before the first source is added. docs/migration.md says what it changes.
+     * Makes the methods of Flink's API behave as they do in Flink, and selects strict time ({@code pipeline.flink-semantics}).
+     * Call it before the first source is added. docs/migration.md says what it changes.
      */
     public StreamExecutionEnvironment enableFlinkSemantics() {
         return configure(new Configuration().setString("pipeline.flink-semantics", "true"));
@@ -291,7 +291,7 @@ public final class StreamExecutionEnvironment {
         return fromData(values);
     }
 
-    /** Lets this program supply functions for the operators that another program's job has left {@code elsewhere}. */
+    /** Lets this program supply functions for the operators that another program's job has declared with {@code elsewhere}. */
     public AttachedJob attach(String jobName) {
         return new AttachedJob(this, jobName);
     }

@@ -11,7 +11,9 @@ import io.holdfast.types.TypeInformation;
 import java.time.Duration;
 import java.util.*;
 
-/** The values of each key, in windows. The README of this client says which of them keep every value until they close. */
+/**
+ * The values of each key, in windows. The README of this client says which kinds of windows keep every value until they close.
+ */
 public final class WindowedStream<T, K, W extends Window> implements Reducible<T> {
     /** Converts the stored content of a window into the input of a window function. */
     private interface Finish<S, V> extends Function {
@@ -140,7 +142,8 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         long size = assigner.getCount() > 0 ? assigner.getCount() : assigner.getSizeMs();
         long given = assigner.getCount() > 0 ? assigner.getCountSlide() : assigner.getSlideMs();
         long slide = given == 0 ? size : given;
-        // Flink merges no accumulators of sliding windows, so functions for them often have a merge that does not work.
+        // Flink never merges the accumulators of sliding windows, so functions for such windows often have a merge method that
+        // does not work.
         boolean unmerged = assigner.getCount() > 0 || slide != size && fold instanceof Accumulators.Aggregated<?, ?, ?>;
         if (type == null || unmerged && (slide > size || size > MOST_ACCUMULATORS * slide)) {
             return listed((values, batch) -> Collections.singletonList(fold.result(List.of(fold.add(null, values)))), function);

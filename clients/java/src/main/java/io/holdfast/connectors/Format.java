@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Says how the nodes turn files or Kafka messages into rows, and back. {@link Formats} creates one, and each method returns a copy.
- * The nodes validate the properties, which docs/formats.md lists.
+ * Describes how the nodes turn files or Kafka messages into rows, and back. {@link Formats} creates one, and each method returns
+ * a copy. The nodes validate the properties, which docs/formats.md lists.
  */
 public record Format(Map<String, String> properties) {
     public Format {
@@ -41,7 +41,7 @@ public record Format(Map<String, String> properties) {
         return withColumns(columns);
     }
 
-    /** Sets the region, or UTC, in which times without an offset become instants, and the reverse. */
+    /** Sets the time zone, a region or UTC, that is used to convert between instants and times without an offset. */
     public Format withTimeZone(ZoneId zone) {
         return with("time-zone", zone.equals(ZoneOffset.UTC) ? "UTC" : zone.getId());
     }

@@ -16,7 +16,10 @@ public final class ExecutionConfig {
     private final java.util.function.BooleanSupplier objectReuse;
     private volatile GlobalJobParameters parameters = new GlobalJobParameters();
 
-    /** Creates the configuration. Only the environment calls this, and it stores the setting. */
+    /**
+     * Creates the configuration. Only the environment calls this constructor. The environment itself stores the setting for
+     * object reuse.
+     */
     public ExecutionConfig(java.util.function.Consumer<Boolean> setObjectReuse, java.util.function.BooleanSupplier objectReuse) {
         this.setObjectReuse = setObjectReuse;
         this.objectReuse = objectReuse;

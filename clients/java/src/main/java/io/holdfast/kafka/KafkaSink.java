@@ -35,8 +35,8 @@ public final class KafkaSink<T> implements Sink<T> {
     }
 
     /**
-     * Has the nodes encode each value, as a row, in this format. For keys or headers, also set a record serializer that writes the values
-     * with a {@link RowSerializationSchema}.
+     * Makes the nodes encode each value, as a row, in this format. For keys or headers, also set a record serializer that writes
+     * the values with a {@link RowSerializationSchema}.
      */
     public KafkaSink<T> setFormat(Format format) {
         settings.change().putAllProperties(format.properties());

@@ -92,7 +92,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return this;
     }
 
-    /** Has the nodes decode each message into a row, and reads the rows as a record or a POJO. It replaces the deserializer. */
+    /** Makes the nodes decode each message into a row, and reads the rows as a record or a POJO. It replaces the deserializer. */
     public KafkaSource<T> setFormat(Format format, Class<T> type) {
         return setFormat(format, new RowDeserializationSchema<>(type));
     }

@@ -9,7 +9,10 @@ import java.nio.ByteBuffer;
 
 /** Reads the rows of a column. An absent column has null in every row. */
 final class ColumnReader {
-    /** Finds the array that holds a column's data, which protobuf reveals only to an output. That saves copying each call. */
+    /**
+     * Finds the array that holds a column's data, which protobuf reveals only to an output. That avoids a copy of the data in
+     * each call.
+     */
     private static final class InPlace extends ByteOutput {
         byte[] array;
         int offset;

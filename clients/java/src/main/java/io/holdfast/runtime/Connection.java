@@ -127,7 +127,10 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         }
     }
 
-    /** Starts the node's time to answer only once the connection is ready, which is slow in a new JVM on a busy machine. */
+    /**
+     * Starts the timeout for the node's answer only once the connection is ready, because connecting is slow in a new JVM on a
+     * busy machine.
+     */
     @Override
     public void onReady() {
         if (!greeted) {
@@ -213,7 +216,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             if (!task.abandoned || c.getKind() == CallKind.CALL_KIND_CLOSE) {
                 task.handle(c);
             }
-        } catch (Throwable thrown) { // errors too, because the node must not wait forever
+        } catch (Throwable thrown) { // catch errors too, because the node must not wait forever
             Throwable e = thrown instanceof Stage.Passed ? thrown.getCause() : thrown;
             StringWriter stack = new StringWriter();
             e.printStackTrace(new PrintWriter(stack));

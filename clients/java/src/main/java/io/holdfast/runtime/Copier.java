@@ -1,8 +1,8 @@
 package io.holdfast.runtime;
 
 /**
- * Copies values of one type, with the same result as encoding and decoding them, but much faster. It copies only small values whose
- * encoding cannot fail, so a copy can wait to be encoded later or never.
+ * Copies values of one type, with the same result as encoding and decoding them, but much faster. It copies only small values
+ * whose encoding cannot fail, so the encoding of a copy can be deferred or skipped.
  */
 public interface Copier {
     /** The remaining size budget of a copy. A copier that cannot copy a value refuses it here. */

@@ -4,7 +4,7 @@ import java.io.*;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Copies functions, so that subtasks and attempts do not share their fields. What is not serializable is shared. */
+/** Copies functions, so that subtasks and attempts do not share their fields. Objects that are not serializable are shared. */
 final class Copies {
     private record Shared(int index) implements Serializable {}
 

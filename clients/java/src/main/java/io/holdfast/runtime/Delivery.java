@@ -121,7 +121,7 @@ final class Delivery {
             Committed<Object> batch = decode(message);
             function.write(batch);
             batch.rejections().forEach((index, why) -> answer.addRejections(Rejection.newBuilder().setIndex(index).setReason(cut(why))));
-        } catch (Throwable e) { // errors too, because the node must not wait forever
+        } catch (Throwable e) { // catch errors too, because the node must not wait forever
             LOG.warn("the sink {} has failed, and will get the batch {} again", uid, message.getId(), e);
             answer.setFailure(cut(e.toString()));
         }

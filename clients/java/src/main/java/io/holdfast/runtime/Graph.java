@@ -17,7 +17,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.function.Supplier;
 
-/** The nodes of a program, which are compiled into the steps of a plan. */
+/** Holds the nodes of a program's graph, which are compiled into the steps of a plan. */
 public final class Graph {
     public final Timing timing = new Timing(this);
     /** The policy that the program has given the job; null without one. */
@@ -136,7 +136,7 @@ public final class Graph {
                 return false;
             }
         }
-        // Only one of the functions that may change their input is fused, because with object reuse they would share the value.
+        // Only one of the functions that may modify their input is fused, because with object reuse they would share the value.
         boolean taken = in.from().links.stream().anyMatch(link -> link.next() != null && !serializes(link.next()));
         return !in.from().head.step.getFunction().getAssignsTimestamps() && (serializes(node) || !taken);
     }

@@ -75,7 +75,10 @@ public final class Node {
     final List<Link> links = new ArrayList<>();
     Object function;
     List<Logic<?, ?, ?>> logic;
-    /** The first node of this node's step, the index of that step and, in a first node, the number of the step's outputs. */
+    /**
+     * The first node of this node's step, the index of that step and, if this node is the first, the number of the step's
+     * outputs.
+     */
     Node head = this;
     int index;
     int outputs;

@@ -30,7 +30,10 @@ final class Port {
     private final Copier copier;
     private final KeyWatch watch = new KeyWatch();
     private int count;
-    /** The number of leading rows whose values equal those of their causes. If all rows do, the answer omits the values. */
+    /**
+     * The number of leading rows whose values equal those of their causes. If that holds for all rows, the answer omits the
+     * values.
+     */
     private int unchanged;
     private boolean ownTimestamps;
 

@@ -13,7 +13,7 @@ import java.util.concurrent.*;
 
 /** Sends queries to one node, and moves to the next one when that node fails. It is thread-safe. */
 public final class QueryNodes {
-    /** The outcome of one call, once {@code closed} is open. */
+    /** The outcome of one call, which is valid once the latch {@code closed} has been released. */
     private static final class Reply extends ClientCall.Listener<QueryResponse> {
         final CountDownLatch closed = new CountDownLatch(1);
         QueryResponse answer;

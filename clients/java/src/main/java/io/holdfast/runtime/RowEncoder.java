@@ -57,7 +57,10 @@ public final class RowEncoder {
         out.collect(new ProducerRecord<>(null, CHANGE_MARK, row));
     }
 
-    /** Reports whether the change's own key lacks a column of the sink's key, and the deleted row has nothing but fillers besides. */
+    /**
+     * Reports whether the change's own key lacks a column of the sink's key, and all other columns of the deleted row are
+     * fillers.
+     */
     private boolean hasOnlyFillers(byte[] row, byte[] ownKey) throws IOException {
         if (ownKey[0] != '{' || keyIn(ownKey) != null) {
             return false;

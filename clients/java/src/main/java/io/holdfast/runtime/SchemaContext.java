@@ -3,7 +3,7 @@ package io.holdfast.runtime;
 import io.holdfast.kafka.DeserializationSchema;
 import io.holdfast.kafka.SerializationSchema;
 
-/** What {@code open} of a schema gets from a job. */
+/** The context that a job passes to the {@code open} method of a schema. */
 public record SchemaContext(Modes modes) implements DeserializationSchema.InitializationContext, SerializationSchema.InitializationContext {
     /**
      * Reports whether a schema must behave like Flink's. That is so if a program opens it by hand, as tests written for Flink do.

@@ -7,7 +7,7 @@ import java.lang.reflect.*;
 import java.util.*;
 import java.util.stream.Stream;
 
-/** What reflection knows about a class of values: its fields, and how to make an instance. */
+/** Holds the result of reflection on a class of values: its fields, and how to make an instance. */
 public final class Shape {
     private static final Set<Class<?>> SCALARS = Set.of(String.class, Long.class, Integer.class, Short.class, Byte.class, Double.class,
             Float.class, Boolean.class, Character.class, java.math.BigDecimal.class, java.math.BigInteger.class, UUID.class);

@@ -23,7 +23,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
     private static final int MOST_PAGE_BYTES = 64 << 20;
     private static final int VALUE_OVERHEAD = 48;
     private static final int CURSOR_BYTES = 2 << 10;
-    /** An empty page says that the source has caught up, so the first one comes only after this much silence. */
+    /** An empty page says that the source has caught up, so the first empty page is sent only after this much silence. */
     private static final int SILENCE_MS = 1_000;
     private static final int IDLE_POLL_MS = 10;
     private static final int CANCEL_MS = 3_000;

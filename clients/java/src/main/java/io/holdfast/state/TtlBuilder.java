@@ -5,9 +5,9 @@ import io.holdfast.simple.v1.State;
 import java.time.Duration;
 
 /**
- * Gives {@link StateTtlConfig} its member {@code Builder}. Programs write {@code StateTtlConfig.Builder}, and never this name. The
- * class is declared here because {@code newBuilder} returns a StateTtlConfig, which must therefore be a Builder, and no class can
- * extend one that it declares.
+ * Gives {@link StateTtlConfig} its member {@code Builder}. Programs write {@code StateTtlConfig.Builder}, and never this name.
+ * The class is declared here because {@code newBuilder} returns a StateTtlConfig, which must therefore be a Builder, and no class
+ * can extend a class that it declares itself.
  */
 public interface TtlBuilder {
     /**

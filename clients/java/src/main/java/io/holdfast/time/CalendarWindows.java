@@ -13,8 +13,8 @@ public interface CalendarWindows {
     }
 
     /**
-     * Returns windows that are shifted by an offset in local time: weeks by any duration, and the others by less than 28 days
-     * into the future.
+     * Returns windows that are shifted by an offset in local time. Weeks may be shifted by any duration, and the other units only
+     * forward, by less than 28 days.
      */
     static WindowAssigner of(Unit unit, Duration offset) {
         return switch (unit) {

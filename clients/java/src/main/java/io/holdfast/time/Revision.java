@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * Marks a window's result that replaces an earlier one. The clock or idleness had closed the window, and then more of its records
- * came in order. A job in strict time has no revisions. docs/time.md explains them.
+ * arrived without being out of order. A job in strict time has no revisions. docs/time.md explains them.
  *
  * @param replaces for a session, the sessions whose results it replaces. It is empty for other windows, whose revisions
  *     replace their own earlier result

@@ -36,8 +36,8 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
     }
 
     /**
-     * Sets how long a partition must be without records before it stops holding back time. The default is 5 s; in strict
-     * time, forever.
+     * Sets how long a partition must be without records before it stops holding back time. The default is 5 s. In strict time, a
+     * silent partition holds back time forever by default.
      */
     public WatermarkStrategy<T> withIdleness(Duration idle) {
         return with(change().setIdleMs(Durations.positive("the idleness", idle)));

@@ -27,7 +27,7 @@ final class JsonText {
     private static final int DEPTH = 32;
     private static final int NAME_BYTES = 256;
     private static final int TEXT_BYTES = 1 << 20;
-    /** A long holds any number with this many digits, and a double any with {@code EXACT_DIGITS}. */
+    /** A long holds any number with this many digits, and a double holds any number with {@code EXACT_DIGITS} digits. */
     private static final int LONG_DIGITS = 18;
     private static final int EXACT_DIGITS = 15;
     private static final double[] POWERS = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
@@ -133,7 +133,7 @@ final class JsonText {
         return false;
     }
 
-    /** Reads a long. The code that reads on rejects a fraction or an exponent after it. */
+    /** Reads a long. The code that reads the next token rejects a fraction or an exponent after it. */
     long readLong() {
         boolean negative = take('-');
         digits = 0;

@@ -23,7 +23,7 @@ final class Loss extends IOException {
         this.field = field;
     }
 
-    /** Returns this loss with the field in which it was found. The innermost field counts. */
+    /** Returns this loss with the field in which it was found. If fields are nested, the innermost one is reported. */
     Loss in(Field outer) {
         return field != null ? this : new Loss(what, outer);
     }

@@ -20,8 +20,9 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
- * Reads and writes the most common JSON in a fraction of Jackson's time, with the same results: records and classes without annotations,
- * whose fields are numbers, texts, enums, arrays, lists or such classes. It gives up on anything else, and so Jackson reports all errors.
+ * Reads and writes the most common JSON in a fraction of Jackson's time, with the same results: records and classes without
+ * annotations, whose fields are numbers, texts, enums, arrays, lists or such classes. It gives up on anything else, so all errors
+ * come from Jackson.
  */
 final class QuickJson {
     /** Reads and writes the non-null values of a type. */
