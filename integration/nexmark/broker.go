@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -77,9 +78,26 @@ func (b *bench) prepare(ctx context.Context, o inputKey, queries []string) (*inp
 			in.expected[query] = all.Expect(query)
 		}
 	}
+	if slices.Contains(queries, "table") || slices.Contains(queries, "as-of") {
+		if err := b.preparePersons(ctx, in.topic+"-persons", o.Options); err != nil {
+			return nil, err
+		}
+	}
 	return in, fill(ctx, b.servers, in.topic, o.Events, func(produce func([]byte)) {
 		for _, text := range generator.Events(o.Options) {
 			produce(text)
+		}
+	})
+}
+
+// preparePersons writes the persons of an input to a topic of their own, which the table joins read as their table.
+func (b *bench) preparePersons(ctx context.Context, topic string, o generator.Options) error {
+	const eventsPerPerson = 50
+	return fill(ctx, b.servers, topic, (o.Events+eventsPerPerson-1)/eventsPerPerson, func(produce func([]byte)) {
+		for event, text := range generator.Events(o) {
+			if event.Kind == generator.Person {
+				produce(text)
+			}
 		}
 	})
 }

@@ -24,7 +24,9 @@ type bench struct {
 	workshop
 	plan          []group
 	limit, budget time.Duration
-	servers       string
+	// steady is how long a turn is timed at least, and how long a JVM warms up before that.
+	steady  time.Duration
+	servers string
 	// scratch has the data of Kafka and of the turns, and is removed at the end.
 	scratch string
 	inputs  map[inputKey]*input
@@ -52,6 +54,7 @@ func run(ctx context.Context) (err error) {
 	flag.StringVar(&b.servers, "kafka", "", "`address` of a broker to use instead of a new one; the topics nexmark-* stay there for later runs")
 	flag.StringVar(&b.release, "release", "2099ae3b", "`commit` of the systems python-released and nodes-released")
 	flag.DurationVar(&b.limit, "limit", 10*time.Minute, "time after which a turn fails")
+	flag.DurationVar(&b.steady, "steady", 20*time.Second, "time for which a turn is timed after its warm-up; 0 times the second half of a single job")
 	flag.DurationVar(&b.budget, "budget", 0, "time after which no further row is started (default: none)")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "usage: nexmark [FLAGS] [SYSTEMS/ROWS[/EVENTS[/ROUNDS]]...]; see integration/nexmark/README.md")

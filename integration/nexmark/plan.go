@@ -19,6 +19,8 @@ type row struct {
 	parallelism    int
 	// large and even select the input; see generator.Options.
 	large, even bool
+	// twoWorkers divides the subtasks between two processes.
+	twoWorkers bool
 }
 
 // parseRow reads a query, followed by its settings in any order, as in join:rocksdb:2:large.
@@ -38,8 +40,10 @@ func parseRow(text string) (row, error) {
 			r.large = true
 		case word == "even":
 			r.even = true
+		case word == "workers":
+			r.twoWorkers = true
 		default:
-			return r, fmt.Errorf("a setting of a row must be a parallelism, filesystem, rocksdb, large or even, got %q in %s", word, text)
+			return r, fmt.Errorf("a setting of a row must be a parallelism, filesystem, rocksdb, workers, large or even, got %q in %s", word, text)
 		}
 	}
 	return r, nil
@@ -54,6 +58,9 @@ func (r row) String() string {
 	if r.parallelism != 1 {
 		text += ":" + strconv.Itoa(r.parallelism)
 	}
+	if r.twoWorkers {
+		text += ":workers"
+	}
 	if r.large {
 		text += ":large"
 	}
@@ -63,17 +70,19 @@ func (r row) String() string {
 	return text
 }
 
-// The rows over which geometric means are taken: five queries, and two of them at parallelism 2 as well.
 const (
 	fiveRows = "map,sliding,sessions,last,join"
 	heapRows = fiveRows + ",sliding:2,join:2"
+	// headlineRows are the rows over which geometric means are taken. Each has an exchange, and half of them run on rocksdb.
+	headlineRows = "sliding:2,sessions:rocksdb:2,last:rocksdb:2,join:2,interval:rocksdb:2,table:rocksdb:2,as-of:2,sessions:2:workers"
 )
 
 // rowSets are names for several rows.
 var rowSets = map[string]string{
-	"five": fiveRows,
-	"heap": heapRows,
-	"all":  strings.Join(oracle.Queries, ",") + "," + strings.Join(oracle.Queries, ":2,") + ":2,last:rocksdb",
+	"headline": headlineRows,
+	"five":     fiveRows,
+	"heap":     heapRows,
+	"all":      strings.Join(oracle.Queries, ",") + "," + strings.Join(oracle.Queries, ":2,") + ":2,last:rocksdb",
 }
 
 // defaultPlan is what runs without arguments.

@@ -73,7 +73,7 @@ type ratio struct {
 	Memory        spread `json:"memory"`
 }
 
-// mean is the geometric mean of the median ratios per core-second, over those of heapRows that were measured.
+// mean is the geometric mean of the median ratios per core-second, over those of headlineRows that were measured.
 type mean struct {
 	System        string   `json:"system"`
 	Peer          string   `json:"peer"`
@@ -120,7 +120,7 @@ func (r *report) summarize(turns []turn) {
 				continue
 			}
 			r.Ratios = append(r.Ratios, found)
-			if slices.Contains(strings.Split(heapRows, ","), s.Row) && !slices.Contains(m.Rows, s.Row) {
+			if slices.Contains(strings.Split(headlineRows, ","), s.Row) && !slices.Contains(m.Rows, s.Row) {
 				m.Rows, logs = append(m.Rows, s.Row), logs+math.Log(found.PerCoreSecond.Median)
 			}
 		}

@@ -18,13 +18,15 @@ type system struct {
 	nodes bool
 	// released is set if the nodes and the client are built from the commit that the flag -release names.
 	released bool
+	// laps is set if the program can repeat its job, and jvm if it needs more than one lap to warm up.
+	laps, jvm bool
 }
 
 var systems = []system{
-	{name: "go", folder: "go", nodes: true},
-	{name: "loop", folder: "go"},
-	{name: "java", folder: "java", nodes: true},
-	{name: "flink", folder: "java"},
+	{name: "go", folder: "go", nodes: true, laps: true},
+	{name: "loop", folder: "go", laps: true},
+	{name: "java", folder: "java", nodes: true, laps: true, jvm: true},
+	{name: "flink", folder: "java", laps: true, jvm: true},
 	{name: "typescript", folder: "typescript", nodes: true},
 	{name: "python", folder: "python", nodes: true},
 	{name: "python-released", folder: "python", nodes: true, released: true},
@@ -55,6 +57,8 @@ func (s system) runs(r row) bool {
 		return r.query == "append"
 	case r.ofConnectors():
 		return s.name == "go" || s.name == "flink" || r.query == "upsert" && (s.name == "python" || s.name == "quix")
+	case r.twoWorkers || r.query == "table":
+		return s.laps && s.name != "loop"
 	case s.name == "loop":
 		return r.parallelism == 1 && r.backend == "filesystem"
 	}

@@ -1,24 +1,17 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
-	"github.com/holdfast-io/holdfast/integration/nexmark/oracle"
 	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
-// turn is the record of one system running one row once. Its figures cover the second half of the input.
+// turn is the record of one system running one row once. Its figures cover only the timed part of its laps.
 type turn struct {
 	// Run is when the driver started. It tells the runs in turns.jsonl apart.
 	Run    time.Time `json:"run"`
@@ -30,11 +23,14 @@ type turn struct {
 	// Stolen is the share of the machine's processor time that its host gave to other machines during the turn.
 	Stolen float64 `json:"stolen"`
 
+	// Timed is the number of events in the timed parts, and Laps the number of those parts.
+	Timed           int64   `json:"timed_events,omitempty"`
+	Laps            int     `json:"laps,omitempty"`
 	Seconds         float64 `json:"seconds,omitempty"`
 	ProgramSeconds  float64 `json:"program_core_seconds,omitempty"`
 	NodesSeconds    float64 `json:"nodes_core_seconds,omitempty"`
 	DatabaseSeconds float64 `json:"database_core_seconds,omitempty"`
-	// CompilerSeconds is what a JVM took to compile, where that is left out of ProgramSeconds.
+	// CompilerSeconds is the time that a JVM spent on compiling, which is left out of ProgramSeconds.
 	CompilerSeconds float64 `json:"compiler_core_seconds,omitempty"`
 	Files           int     `json:"files,omitempty"`
 	// PeakBytes is the sum of the highest resident memory of the program and the nodes, over the whole turn.
@@ -43,8 +39,8 @@ type turn struct {
 	Error string `json:"error,omitempty"`
 }
 
-func (t turn) perSecond() float64     { return float64(t.Events) / 2 / t.Seconds }
-func (t turn) perCoreSecond() float64 { return float64(t.Events) / 2 / t.coreSeconds() }
+func (t turn) perSecond() float64     { return float64(t.Timed) / t.Seconds }
+func (t turn) perCoreSecond() float64 { return float64(t.Timed) / t.coreSeconds() }
 func (t turn) cores() float64         { return t.coreSeconds() / t.Seconds }
 func (t turn) nodesPart() float64     { return t.NodesSeconds / t.coreSeconds() }
 func (t turn) databasePart() float64  { return t.DatabaseSeconds / t.coreSeconds() }
@@ -83,17 +79,28 @@ type mark struct {
 // meter measures the processes of a turn.
 type meter struct {
 	program, nodes, database []int
-	marks                    []mark
 	peaks                    peaks
 }
 
-func (m *meter) mark() error {
+func (m *meter) mark() (mark, error) {
 	program, programErr := machine.ProcessorTime(m.program...)
 	nodes, nodesErr := machine.ProcessorTime(m.nodes...)
 	database, databaseErr := machine.ProcessorTime(m.database...)
-	m.marks = append(m.marks, mark{time.Now(), program, nodes, database, machine.CompilerTime(m.program...)})
+	now := mark{time.Now(), program, nodes, database, machine.CompilerTime(m.program...)}
 	m.sample()
-	return errors.Join(programErr, nodesErr, databaseErr)
+	return now, errors.Join(programErr, nodesErr, databaseErr)
+}
+
+// add adds a timed part, in which the system has processed the given number of events.
+func (t *turn) add(from, to mark, events int64) {
+	compiler := to.compiler - from.compiler
+	t.Laps++
+	t.Timed += events
+	t.Seconds += to.at.Sub(from.at).Seconds()
+	t.ProgramSeconds += (to.program - from.program - compiler).Seconds()
+	t.CompilerSeconds += compiler.Seconds()
+	t.NodesSeconds += (to.nodes - from.nodes).Seconds()
+	t.DatabaseSeconds += (to.database - from.database).Seconds()
 }
 
 func (m *meter) sample() {
@@ -127,114 +134,30 @@ func (b *bench) measure(f *fixtures, s system, r row, t *turn) (err error) {
 		m.nodes, e.env = c.pids, append(e.env, "HOLDFAST_ADDRESS="+c.addresses)
 	}
 	if r.query == idle {
-		err = rest(ctx, m)
+		err = rest(ctx, m, t)
 	} else {
 		err = b.runProgram(ctx, s, r, t, dir, e, m)
 	}
-	if err != nil {
-		return err
-	}
-	from, to := m.marks[0], m.marks[1]
-	t.Seconds, t.PeakBytes = to.at.Sub(from.at).Seconds(), m.peaks.sum()
-	t.ProgramSeconds, t.NodesSeconds = (to.program - from.program).Seconds(), (to.nodes - from.nodes).Seconds()
-	t.DatabaseSeconds = (to.database - from.database).Seconds()
-	if r.ofConnectors() { // a JVM compiles again for the second job, which a long job would not notice
-		t.CompilerSeconds = (to.compiler - from.compiler).Seconds()
-		t.ProgramSeconds -= t.CompilerSeconds
-	}
-	return nil
+	t.PeakBytes = m.peaks.sum()
+	return err
 }
 
 // checkpointsIn returns the directory for checkpoints in the directory of a turn.
 func checkpointsIn(dir string) string { return filepath.Join(dir, "checkpoints") }
 
 // rest lets new nodes settle, and then measures them while nothing happens.
-func rest(ctx context.Context, m *meter) error {
-	for _, wait := range []time.Duration{2 * time.Second, 4 * time.Second} {
+func rest(ctx context.Context, m *meter, t *turn) (err error) {
+	var marks [2]mark
+	for i, wait := range []time.Duration{2 * time.Second, 4 * time.Second} {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		if err := m.mark(); err != nil {
+		if marks[i], err = m.mark(); err != nil {
 			return err
 		}
 	}
+	t.add(marks[0], marks[1], 0)
 	return nil
-}
-
-// runProgram runs a system's program to its end and checks its result.
-func (b *bench) runProgram(ctx context.Context, s system, r row, t *turn, dir string, e endpoints, m *meter) error {
-	in := b.inputs[r.input(t.Events)]
-	log, err := os.Create(filepath.Join(b.dir, s.name, strings.ReplaceAll(r.String(), ":", "-")+".log"))
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	// Some systems name their consumer group after the job, so no two turns may have the same name.
-	job := fmt.Sprintf("%s-%d", r.query, time.Now().UnixMilli())
-	line := b.script("run", s, b.servers, in.topic, r.query, r.backend, "file://"+checkpointsIn(dir), job, strconv.FormatInt(t.Events, 10), strconv.Itoa(r.parallelism))
-	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, environment(e.env...), log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	m.program = []int{cmd.Process.Pid}
-	got, followErr := m.follow(stdout, log)
-	switch err := cmd.Wait(); {
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
-	case cmd.ProcessState.ExitCode() == exitUnsupported:
-		return errUnsupported
-	case err != nil:
-		return fmt.Errorf("%w; see %s", err, log.Name())
-	case followErr != nil:
-		return followErr
-	case e.written != nil:
-		got, t.Files = e.written()
-	}
-	if got != in.expected[r.query] {
-		return fmt.Errorf("expected the result %+v, got %+v", in.expected[r.query], got)
-	}
-	return nil
-}
-
-// follow reads a program's output to its end, sets a mark at HALF and at RESULT, and copies all other lines to log.
-func (m *meter) follow(stdout io.Reader, log io.Writer) (result oracle.Result, err error) {
-	lines := make(chan string)
-	go func() {
-		defer close(lines)
-		for s := bufio.NewScanner(stdout); s.Scan(); {
-			lines <- s.Text()
-		}
-	}()
-	tick := time.NewTicker(250 * time.Millisecond)
-	defer tick.Stop()
-	var seen []string
-	for {
-		select {
-		case <-tick.C:
-			m.sample()
-		case line, open := <-lines:
-			switch word, numbers, _ := strings.Cut(line, " "); {
-			case !open && strings.Join(seen, " ") != "HALF RESULT":
-				return result, fmt.Errorf("expected the program to print HALF and then RESULT, got %q", seen)
-			case !open:
-				return result, err
-			case word == "RESULT":
-				_, scanErr := fmt.Sscan(numbers, &result.Count, &result.Sum)
-				seen, err = append(seen, word), errors.Join(err, m.mark(), scanErr)
-			case word == "HALF":
-				seen, err = append(seen, word), errors.Join(err, m.mark())
-			default:
-				fmt.Fprintln(log, line)
-			}
-		}
-	}
 }

@@ -3,6 +3,9 @@ import io.holdfast.functions.*;
 import io.holdfast.kafka.*;
 import io.holdfast.state.*;
 import io.holdfast.time.*;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -11,7 +14,6 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** The queries of the benchmark, in one text for Holdfast and Flink. For Flink, run.sh replaces the imports of io.holdfast. */
 public class Queries {
-    static final int PERSON = 0;
     static final int AUCTION = 1;
     static final int BID = 2;
     private static final Duration WINDOW = Duration.ofSeconds(10);
@@ -113,36 +115,51 @@ public class Queries {
         }
     }
 
-    /** The arguments are: servers topic query backend dir job events parallelism. */
+    /** The arguments are: servers topic query backend dir job events parallelism. Each line of the input asks for another lap. */
     public static void main(String[] args) throws Exception {
+        BufferedReader stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        int lap = 1;
+        do {
+            execute(args, args[5] + "-" + lap++);
+            READ.set(0);
+            System.out.println("RESULT " + RESULTS.getAndSet(0) + " " + SUM.getAndSet(0));
+        } while (stdin.readLine() != null);
+    }
+
+    private static void execute(String[] args, String job) throws Exception {
         String query = args[2];
-        long half = Long.parseLong(args[6]) / 2;
         StreamExecutionEnvironment env = Engine.environment(args[3], args[4]);
         env.enableCheckpointing(1000);
         env.setParallelism(Integer.parseInt(args[7]));
-        KafkaSource<Event> source = KafkaSource.<Event>builder().setBootstrapServers(args[0]).setTopics(args[1])
-                .setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.latest())
-                .setValueOnlyDeserializer(new JsonDeserializationSchema<>(Event.class)).build();
-        WatermarkStrategy<Event> time = WatermarkStrategy.<Event>forBoundedOutOfOrderness(Duration.ofSeconds(4))
-                .withTimestampAssigner((event, recordTime) -> event.time);
         int otherKind = switch (query) {
             case "join", "interval", "left-interval" -> AUCTION;
-            case "table" -> PERSON;
             default -> BID;
         };
-        DataStream<Event> events = env.fromSource(source, time, "events").uid("events").filter(event -> {
-            if (READ.incrementAndGet() == half) {
-                System.out.println("HALF");
+        DataStream<Event> events = read(env, args[0], args[1], "events").filter(event -> {
+            if (READ.incrementAndGet() % 10_000 == 0) {
+                System.out.println("READ");
             }
             return event.kind == BID || event.kind == otherKind;
         });
-        results(query, events).filter(number -> {
+        DataStream<Long> results = switch (query) {
+            case "table", "as-of" -> Engine.tableJoin(env, events, read(env, args[0], args[1] + "-persons", "persons"), query.equals("as-of"));
+            default -> results(query, events);
+        };
+        results.filter(number -> {
             RESULTS.incrementAndGet();
             SUM.addAndGet(number);
             return false;
         }).print();
-        env.execute(args[5]);
-        System.out.println("RESULT " + RESULTS + " " + SUM);
+        env.execute(job);
+    }
+
+    private static DataStream<Event> read(StreamExecutionEnvironment env, String servers, String topic, String uid) {
+        KafkaSource<Event> source = KafkaSource.<Event>builder().setBootstrapServers(servers).setTopics(topic)
+                .setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.latest())
+                .setValueOnlyDeserializer(new JsonDeserializationSchema<>(Event.class)).build();
+        WatermarkStrategy<Event> time = WatermarkStrategy.<Event>forBoundedOutOfOrderness(Duration.ofSeconds(4))
+                .withTimestampAssigner((event, recordTime) -> event.time);
+        return env.fromSource(source, time, uid).uid(uid);
     }
 
     private static DataStream<Long> results(String query, DataStream<Event> events) {
@@ -158,11 +175,10 @@ public class Queries {
             case "interval" -> byAuction(events, AUCTION).intervalJoin(byAuction(events, BID))
                     .between(Duration.ZERO, Duration.ofSeconds(2)).process(new Markup()).uid("join");
             case "left-interval" -> Engine.leftIntervalJoin(byAuction(events, BID), byAuction(events, AUCTION));
-            case "table" -> Engine.tableJoin(events, (bid, person) -> bid.price + person.time % 1000);
             case "top" -> events.keyBy(bid -> bid.auction).window(TumblingEventTimeWindows.of(WINDOW)).aggregate(new Count()).uid("count")
                     .windowAll(TumblingEventTimeWindows.of(WINDOW)).process(new TopThree()).uid("top");
             default -> throw new IllegalArgumentException("the query must be map, sliding, sessions, last, join, interval, "
-                    + "left-interval, table or top, got " + query);
+                    + "left-interval, table, as-of or top, got " + query);
         };
     }
 

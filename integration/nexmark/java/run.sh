@@ -7,6 +7,8 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$here/../../..
+# The heap is touched in advance, so that its page faults are not measured. Compiler threads stay, so that their time can be left out.
+warm=(-XX:+AlwaysPreTouch -XX:-UseDynamicNumberOfCompilerThreads)
 
 case "${1:-} ${2:-}" in
   "fetch "?*)
@@ -28,15 +30,15 @@ case "${1:-} ${2:-}" in
       "$3/Queries.java" "$here/Event.java" "$here"/flink/*.java
     ;;
   "run java")
-    exec java -Xmx4g -cp "$3/classes:$(cat "$3/classpath")" Queries "${@:4}"
+    exec java -Xms4g -Xmx4g "${warm[@]}" -cp "$3/classes:$(cat "$3/classpath")" Queries "${@:4}"
     ;;
   "run flink")
     case $6 in
-      # These queries have little state. The heap is touched in advance, so that its page faults are not measured.
-      append | upsert | parquet | avro* | csv) main=Connectors heap=(-Xms1g -Xmx1g -XX:+AlwaysPreTouch) ;;
+      # These queries have little state.
+      append | upsert | parquet | avro* | csv) main=Connectors heap=(-Xms1g -Xmx1g) ;;
       *) main=Queries heap=(-Xms4g -Xmx4g) ;;
     esac
-    exec java "${heap[@]}" --add-opens=java.base/{java.{util,lang,io,net,nio,time,util.concurrent.atomic},sun.nio.ch}=ALL-UNNAMED \
+    exec java "${heap[@]}" "${warm[@]}" --add-opens=java.base/{java.{util,lang,io,net,nio,time,util.concurrent.atomic},sun.nio.ch}=ALL-UNNAMED \
       -cp "$3/flink-classes:${FLINK_LIB:?must name the directory with the jars of Flink}/*" "$main" "${@:4}"
     ;;
   *)

@@ -11,7 +11,7 @@ import (
 )
 
 // Queries are the names of all queries.
-var Queries = []string{"map", "sliding", "sessions", "last", "join", "interval", "left-interval", "table", "top"}
+var Queries = []string{"map", "sliding", "sessions", "last", "join", "interval", "left-interval", "table", "as-of", "top"}
 
 // Result is how many numbers a query emits, and their sum.
 type Result struct{ Count, Sum int64 }
@@ -68,7 +68,7 @@ func (o *Oracle) Expect(query string) (r Result) {
 		return o.join(false, func(age int64) bool { return 0 <= age && age <= 2000 })
 	case "left-interval":
 		return o.join(true, func(age int64) bool { return 0 <= age && age <= 100 })
-	case "table":
+	case "table", "as-of": // persons never change, and each one joins before its first bid
 		for _, bid := range o.bids {
 			if person, ok := o.persons[bid.Person]; ok && person.Time <= bid.Time {
 				r.add(bid.Price + person.Time%1000)

@@ -9,7 +9,7 @@ EVENTS, PARALLELISM = map(int, sys.argv[7:9])
 HALF = EVENTS // 2
 
 PERSON, AUCTION, BID = range(3)
-KINDS = (AUCTION, BID) if QUERY in ("join", "interval", "left-interval") else (PERSON, BID) if QUERY == "table" else (BID,)
+KINDS = (AUCTION, BID) if QUERY in ("join", "interval", "left-interval") else (PERSON, BID) if QUERY == "as-of" else (BID,)
 """The kinds of events that the query needs."""
 
 PEER_DELAY_MS = 4000 + EVENTS // 50
@@ -125,6 +125,6 @@ def with_bidder(person: Event, bid: Event) -> int:
 def matches(first: Event, bid: Event) -> list[int]:
     """Returns what the queries join, interval and table emit for a bid and its auction or person. The peers write all three
     with keyed state, in which bids wait for that event."""
-    if QUERY == "table":
+    if QUERY == "as-of":
         return [with_bidder(first, bid)]
     return [above_start(first, bid)] if QUERY == "join" or 0 <= bid["time"] - first["time"] <= 2000 else []

@@ -72,7 +72,7 @@ def query(events: Stream[Event]) -> Stream[int]:
             pairs = op.key_on("key", events, auctions.bidder_and_auction)
             return op.key_rm("number", op.stateful_flat_map("last", pairs, last_bid))
         case _:
-            field = "person" if auctions.QUERY == "table" else "auction"
+            field = "person" if auctions.QUERY == "as-of" else "auction"
             keyed = op.key_on("key", events, lambda event: str(event.get(field)))
             return op.key_rm("number", op.stateful_flat_map("join", keyed, enrich))
 

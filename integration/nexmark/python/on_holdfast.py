@@ -143,7 +143,7 @@ def main() -> None:
         "join": lambda events: by("auction", events).flat_map(enrich, uid="join"),
         "interval": interval,
         "left-interval": left_interval,
-        "table": lambda events: table(events, read(env, "persons")),
+        "as-of": lambda events: table(events, read(env, "persons")),
         "top": top,
     }
     queries[auctions.QUERY](read(env, "events").filter(auctions.wanted)).filter(auctions.tally).print()

@@ -101,7 +101,7 @@ def query(app: Application, events: StreamingDataFrame) -> StreamingDataFrame:
         case "last":
             return grouped(app, events, auctions.bidder_and_auction).apply(last_bid, stateful=True, expand=True)
         case _:
-            return by("person" if auctions.QUERY == "table" else "auction").apply(enrich, stateful=True, expand=True)
+            return by("person" if auctions.QUERY == "as-of" else "auction").apply(enrich, stateful=True, expand=True)
 
 
 def delete_own_topics() -> None:

@@ -67,7 +67,7 @@ const queries: Record<string, (events: Stream<Event>) => Stream<number>> = {
     byAuction(ofKind(events, BID))
       .leftJoin(byAuction(ofKind(events, AUCTION)), { between: [-100, 0] })
       .map(({ left: bid, right: auction }) => bid.price - (auction?.price ?? 0)),
-  table: (events) =>
+  "as-of": (events) =>
     byPerson(ofKind(events, BID))
       .join(byPerson(ofKind(events, PERSON)), { table: "as-of" })
       .map(({ left: bid, right: person }) => bid.price + (person.time % 1000)),

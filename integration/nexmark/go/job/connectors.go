@@ -64,7 +64,7 @@ func (p pass) table() *postgres.Sink {
 
 func read[T any](p pass, from source.Source) *holdfast.DataStream[T] {
 	return holdfast.FromSource(p.env, "orders", from, func(r holdfast.Record) (T, error) {
-		p.Read()
+		p.ReadOrder()
 		return holdfast.FromRow[T](r)
 	})
 }

@@ -26,9 +26,15 @@ func execute(run *program.Run) error {
 		run.Read()
 		return holdfast.JSON[event](r)
 	})
-	times := holdfast.ForBoundedOutOfOrderness[event](4 * time.Second).WithTimestampAssigner(func(e event, _ int64) int64 { return e.Time })
-	tally(run, query(holdfast.AssignTimestampsAndWatermarks(all, times)))
+	tally(run, query(input{timed(all), func() events {
+		return timed(holdfast.FromSource(env, "persons", boundedTopic(run, run.Topic+"-persons"), holdfast.JSON[event]))
+	}}))
 	return env.Execute(context.Background(), run.Job)
+}
+
+func timed(all events) events {
+	times := holdfast.ForBoundedOutOfOrderness[event](4 * time.Second).WithTimestampAssigner(func(e event, _ int64) int64 { return e.Time })
+	return holdfast.AssignTimestampsAndWatermarks(all, times)
 }
 
 func environmentOf(run *program.Run) *holdfast.StreamExecutionEnvironment {
@@ -42,8 +48,10 @@ func environmentOf(run *program.Run) *holdfast.StreamExecutionEnvironment {
 	return env
 }
 
-func topicOf(run *program.Run) *kafka.Source {
-	return kafka.NewSource(run.Topic, kafka.Properties{"bootstrap.servers": run.Servers}).WithStartingOffsets(kafka.Earliest()).WithBounded(kafka.Latest())
+func topicOf(run *program.Run) *kafka.Source { return boundedTopic(run, run.Topic) }
+
+func boundedTopic(run *program.Run, topic string) *kafka.Source {
+	return kafka.NewSource(topic, kafka.Properties{"bootstrap.servers": run.Servers}).WithStartingOffsets(kafka.Earliest()).WithBounded(kafka.Latest())
 }
 
 // tally adds the numbers to the result of the run.

@@ -16,31 +16,37 @@ type (
 	counted = holdfast.WindowResult[int64, int64]
 )
 
-var queries = map[string]func(all events) numbers{
-	"map": func(all events) numbers {
-		return holdfast.Map(bids(all), "convert", holdfast.MapFunc[event, int64](func(e event) (int64, error) { return e.Price * 908 / 1000, nil }))
+// input has the topic of all events, and a function that adds the source of persons.
+type input struct {
+	all     events
+	persons func() events
+}
+
+var queries = map[string]func(in input) numbers{
+	"map": func(in input) numbers {
+		return holdfast.Map(bids(in.all), "convert", holdfast.MapFunc[event, int64](func(e event) (int64, error) { return e.Price * 908 / 1000, nil }))
 	},
-	"sliding": func(all events) numbers {
-		return values(count(holdfast.KeyBy(bids(all), auctionOf), holdfast.SlidingEventTimeWindows(10*time.Second, 2*time.Second)))
+	"sliding": func(in input) numbers {
+		return values(count(holdfast.KeyBy(bids(in.all), auctionOf), holdfast.SlidingEventTimeWindows(10*time.Second, 2*time.Second)))
 	},
-	"sessions": func(all events) numbers {
-		return values(count(holdfast.KeyBy(bids(all), personOf), holdfast.EventTimeSessionWindows(10*time.Second)))
+	"sessions": func(in input) numbers {
+		return values(count(holdfast.KeyBy(bids(in.all), personOf), holdfast.EventTimeSessionWindows(10*time.Second)))
 	},
-	"last": func(all events) numbers {
+	"last": func(in input) numbers {
 		pair := func(e event) string { return strconv.FormatInt(e.Person, 10) + "/" + strconv.FormatInt(e.Auction, 10) }
-		return holdfast.FlatMap(holdfast.KeyBy(bids(all), pair), "last", &lastBid{})
+		return holdfast.FlatMap(holdfast.KeyBy(bids(in.all), pair), "last", &lastBid{})
 	},
-	"join": func(all events) numbers {
-		both := holdfast.Filter(all, "kinds", holdfast.FilterFunc[event](func(e event) (bool, error) { return e.Kind != program.Person, nil }))
+	"join": func(in input) numbers {
+		both := holdfast.Filter(in.all, "kinds", holdfast.FilterFunc[event](func(e event) (bool, error) { return e.Kind != program.Person, nil }))
 		return holdfast.FlatMap(holdfast.KeyBy(both, auctionOf), "join", &enrich{})
 	},
-	"interval": func(all events) numbers {
-		return holdfast.IntervalJoin(holdfast.KeyBy(auctions(all), auctionOf), holdfast.KeyBy(bids(all), auctionOf), "join",
+	"interval": func(in input) numbers {
+		return holdfast.IntervalJoin(holdfast.KeyBy(auctions(in.all), auctionOf), holdfast.KeyBy(bids(in.all), auctionOf), "join",
 			holdfast.Interval{Upper: 2 * time.Second},
 			holdfast.InnerJoin(func(auction, bid event) (int64, error) { return bid.Price - auction.Price, nil }))
 	},
-	"left-interval": func(all events) numbers {
-		return holdfast.IntervalJoin(holdfast.KeyBy(bids(all), auctionOf), holdfast.KeyBy(auctions(all), auctionOf), "join",
+	"left-interval": func(in input) numbers {
+		return holdfast.IntervalJoin(holdfast.KeyBy(bids(in.all), auctionOf), holdfast.KeyBy(auctions(in.all), auctionOf), "join",
 			holdfast.Interval{Lower: -100 * time.Millisecond},
 			holdfast.LeftJoin(func(bid event, auction *event) (int64, error) {
 				if auction == nil {
@@ -49,19 +55,34 @@ var queries = map[string]func(all events) numbers{
 				return bid.Price - auction.Price, nil
 			}))
 	},
-	"table": func(all events) numbers {
-		type row = holdfast.TableRow[int64, event]
-		persons := holdfast.Map(ofKind(all, "persons", program.Person), "rows",
-			holdfast.MapFunc[event, row](func(e event) (row, error) { return row{Key: e.Person, Value: &e}, nil }))
-		return holdfast.TableJoinAsOf(holdfast.KeyBy(bids(all), personOf), persons, "join",
-			holdfast.InnerJoin(func(bid, person event) (int64, error) { return bid.Price + person.Time%1000, nil }))
+	"table": func(in input) numbers {
+		return holdfast.TableJoin(offers(in.all), joinTimes(in.persons()), "join", holdfast.InnerJoin(withBidder))
 	},
-	"top": func(all events) numbers {
+	"as-of": func(in input) numbers {
+		return holdfast.TableJoinAsOf(offers(in.all), joinTimes(in.persons()), "join", holdfast.InnerJoin(withBidder))
+	},
+	"top": func(in input) numbers {
 		windows := holdfast.TumblingEventTimeWindows(10 * time.Second)
-		counts := values(count(holdfast.KeyBy(bids(all), auctionOf), windows))
+		counts := values(count(holdfast.KeyBy(bids(in.all), auctionOf), windows))
 		return holdfast.ProcessWindow(holdfast.WindowAll(counts, windows), "top", holdfast.ProcessWindowFunc[string, int64, int64](highest))
 	},
 }
+
+// offer has the fields of a bid that the table joins need. Flink's planner drops the other fields by itself.
+type offer struct{ Person, Price int64 }
+
+func offers(all events) *holdfast.KeyedStream[int64, offer] {
+	narrow := holdfast.Map(bids(all), "offers", holdfast.MapFunc[event, offer](func(e event) (offer, error) { return offer{e.Person, e.Price}, nil }))
+	return holdfast.KeyBy(narrow, func(o offer) int64 { return o.Person })
+}
+
+// joinTimes returns the table of the times at which the persons joined.
+func joinTimes(persons events) *holdfast.DataStream[holdfast.TableRow[int64, int64]] {
+	type row = holdfast.TableRow[int64, int64]
+	return holdfast.Map(persons, "rows", holdfast.MapFunc[event, row](func(e event) (row, error) { return row{Key: e.Person, Value: &e.Time}, nil }))
+}
+
+func withBidder(o offer, joined int64) (int64, error) { return o.Price + joined%1000, nil }
 
 func auctionOf(e event) int64 { return e.Auction }
 func personOf(e event) int64  { return e.Person }

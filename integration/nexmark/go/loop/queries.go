@@ -37,7 +37,7 @@ var queries = map[string]func(emit func(int64)) query{
 	"join": func(emit func(int64)) query {
 		return join{kind: program.Auction, pair: func(bid, auction event) { emit(bid.Price - auction.Price) }}.query()
 	},
-	"table": func(emit func(int64)) query {
+	"as-of": func(emit func(int64)) query {
 		return join{kind: program.Person, pair: func(bid, person event) {
 			if person.Time <= bid.Time {
 				emit(bid.Price + person.Time%1000)

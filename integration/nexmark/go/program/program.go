@@ -2,6 +2,7 @@
 package program
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"log"
@@ -20,8 +21,15 @@ type Run struct {
 	read, count, sum atomic.Int64
 }
 
-// Read counts an event, and prints HALF at the first one of the second half.
+// Read counts an event, and prints READ after every 10,000.
 func (r *Run) Read() {
+	if r.read.Add(1)%10_000 == 0 {
+		fmt.Println("READ")
+	}
+}
+
+// ReadOrder counts an order of a connector's query, and prints HALF at the first order of the second job.
+func (r *Run) ReadOrder() {
 	if r.read.Add(1) == r.Events/2+1 {
 		fmt.Println("HALF")
 	}
@@ -33,8 +41,8 @@ func (r *Run) Emit(n int64) {
 	r.sum.Add(n)
 }
 
-// Main calls query with the arguments of the process, and prints the result. If NEXMARK_PROFILE is set, it writes a CPU
-// profile to that file.
+// Main calls query with the arguments of the process, and prints the result. It does so again for each line of its standard input. If
+// NEXMARK_PROFILE is set, it writes a CPU profile to that file.
 func Main(query func(*Run) error) {
 	if err := run(os.Args[1:], query); err != nil {
 		log.Fatal(err)
@@ -63,9 +71,16 @@ func run(args []string, query func(*Run) error) (err error) {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	if err := query(r); err != nil {
-		return err
+	stdin := bufio.NewScanner(os.Stdin)
+	for lap := 2; ; lap++ {
+		if err := query(r); err != nil {
+			return err
+		}
+		fmt.Println("RESULT", r.count.Swap(0), r.sum.Swap(0))
+		if !stdin.Scan() {
+			return stdin.Err()
+		}
+		r.read.Store(0)
+		r.Job = fmt.Sprintf("%s-%d", args[5], lap)
 	}
-	fmt.Println("RESULT", r.count.Load(), r.sum.Load())
-	return nil
 }

@@ -2,7 +2,6 @@ import io.holdfast.DataStream;
 import io.holdfast.KeyedStream;
 import io.holdfast.StreamExecutionEnvironment;
 import io.holdfast.functions.Configuration;
-import io.holdfast.functions.JoinFunction;
 import java.time.Duration;
 
 /** Holdfast's settings, and the joins that Flink's DataStream API does not have. */
@@ -20,8 +19,16 @@ final class Engine {
                 .apply((bid, auction) -> auction == null ? bid.price : bid.price - auction.price).uid("join");
     }
 
-    static DataStream<Long> tableJoin(DataStream<Event> events, JoinFunction<Event, Event, Long> join) {
-        KeyedStream<Event, Long> persons = events.filter(event -> event.kind == Queries.PERSON).keyBy(person -> person.person);
-        return events.filter(event -> event.kind == Queries.BID).keyBy(bid -> bid.person).joinTableAsOf(persons).apply(join).uid("join");
+    /** Has the fields of a bid that the table joins need. Flink's planner drops the other fields by itself. */
+    public record Offer(long person, long price) {}
+
+    /** Has the time at which a person joined. */
+    public record Member(long person, long joined) {}
+
+    static DataStream<Long> tableJoin(StreamExecutionEnvironment env, DataStream<Event> bids, DataStream<Event> persons, boolean asOf) {
+        KeyedStream<Offer, Long> offers = bids.map(bid -> new Offer(bid.person, bid.price)).keyBy(Offer::person);
+        KeyedStream<Member, Long> members = persons.map(person -> new Member(person.person, person.time)).keyBy(Member::person);
+        return (asOf ? offers.joinTableAsOf(members) : offers.joinTable(members))
+                .apply((offer, member) -> offer.price() + member.joined() % 1000).uid("join");
     }
 }
