@@ -42,7 +42,7 @@ func TestWindow_ValuesAreCombinedOnlyWhereNoResultChanges(t *testing.T) {
 		"sum of floats":  {tumbling, func(w windowedReadings) { holdfast.AggregateWindow(w, "window", floats).Print() }, 12},
 		"lateness":       {tumbling, func(w windowedReadings) { countOf(w.AllowedLateness(time.Second)) }, 12},
 		"late output":    {tumbling, func(w windowedReadings) { countOf(w.SideOutputLateData(holdfast.OutputTag[reading]{ID: "late"})) }, 12},
-		"sessions":       {holdfast.EventTimeSessionWindows(time.Minute), countOf, 12},
+		"sessions":       {holdfast.EventTimeSessionWindows(time.Minute), countOf, 2},
 		"by count":       {holdfast.CountWindows(3), countOf, 12},
 	} {
 		t.Run(name, func(t *testing.T) {

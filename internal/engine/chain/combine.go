@@ -24,6 +24,9 @@ type Combining struct {
 	New func() any
 	// Form identifies the windows and the aggregate. An accumulator of another form cannot be merged.
 	Form uint32
+	// Spans is set for sessions. Their combined records also say which times they cover, and hold only values that are ahead of the
+	// sender's watermark, because late values of one slice may fare differently.
+	Spans bool
 }
 
 // Combined is the part of a combined record after its first value.
@@ -33,26 +36,43 @@ type Combined struct {
 	Others int
 	// Accumulator is the aggregate of all the values, including the first.
 	Accumulator []byte
+	// If Spans is set, Earliest and Latest are the lowest and the highest timestamp of the values.
+	Spans            bool
+	Earliest, Latest int64
 }
 
 func (c *Combined) append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, c.Form)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(c.Others))
-	return append(dst, c.Accumulator...)
+	dst = append(dst, c.Accumulator...)
+	if !c.Spans {
+		return dst
+	}
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Earliest))
+	return binary.LittleEndian.AppendUint64(dst, uint64(c.Latest))
 }
 
 // combinedBytes is the size of an encoded Combined, whose accumulator is always a number.
 const combinedBytes = 4 + 4 + 8
 
+// spanBytes is the size of the two timestamps that may follow.
+const spanBytes = 8 + 8
+
 var errCombined = errors.New("a record has more bytes than its value needs: another version of the program wrote it, perhaps for a window that this version does not have")
 
 // noteCombined stores the combined part of the current record, which is for the head of the chain.
 func (t *Task) noteCombined(head *Node, b []byte) error {
-	if head.combining() == nil || len(b) != combinedBytes {
+	if head.combining() == nil || len(b) != combinedBytes && len(b) != combinedBytes+spanBytes {
 		return errCombined
 	}
 	t.combined = append(t.combined, make([]Combined, max(t.Record+1-len(t.combined), 0))...)
-	t.combined[t.Record] = Combined{binary.LittleEndian.Uint32(b), int(binary.LittleEndian.Uint32(b[4:])), b[8:]}
+	c := Combined{Form: binary.LittleEndian.Uint32(b), Others: int(binary.LittleEndian.Uint32(b[4:])), Accumulator: b[8:combinedBytes]}
+	if span := b[combinedBytes:]; len(span) > 0 {
+		c.Spans = true
+		c.Earliest = int64(binary.LittleEndian.Uint64(span))
+		c.Latest = int64(binary.LittleEndian.Uint64(span[8:]))
+	}
+	t.combined[t.Record] = c
 	return nil
 }
 
@@ -76,6 +96,7 @@ type combiningStage[T any] struct {
 	key      func(dst []byte, v T) []byte
 	combiner Combiner[T]
 	form     uint32
+	spans    bool
 	send     func(v T, more *Combined) error
 
 	groups []group[T]
@@ -92,12 +113,14 @@ type group[T any] struct {
 	keyFrom, keyTo int
 	slice          int64
 	accumulator    [8]byte
+	// earliest and latest are the lowest and the highest timestamp.
+	earliest, latest int64
 }
 
 func combiningInput[T any](b *Builder, here Place, c consumer[T], send func(T, *Combined) error) func(T) error {
 	s := &combiningStage[T]{
 		here: here, key: c.by.Encode, combiner: c.to.combining().New().(Combiner[T]), form: c.to.combining().Form, send: send,
-		places: map[uint64]int{}, seed: maphash.MakeSeed(),
+		spans: c.to.combining().Spans, places: map[uint64]int{}, seed: maphash.MakeSeed(),
 	}
 	s.task, s.call = b.Task, s.add
 	b.Task.stages = append(b.Task.stages, s)
@@ -106,8 +129,9 @@ func combiningInput[T any](b *Builder, here Place, c consumer[T], send func(T, *
 }
 
 func (s *combiningStage[T]) add(v T) error {
-	slice, ok := s.combiner.Slice(s.task.Timestamp())
-	if !ok || s.task.Label() != nil {
+	at := s.task.Timestamp()
+	slice, ok := s.combiner.Slice(at)
+	if !ok || s.task.Label() != nil || s.spans && at <= s.task.Runtime.PassedWatermark() {
 		return s.send(v, nil)
 	}
 	s.here.Enter()
@@ -119,12 +143,14 @@ func (s *combiningStage[T]) add(v T) error {
 		if g := &s.groups[i]; g.slice == slice && bytes.Equal(s.keys[g.keyFrom:g.keyTo], key) {
 			s.keys = s.keys[:from]
 			g.others++
+			g.earliest = min(g.earliest, at)
+			g.latest = max(g.latest, at)
 			_, err := s.combiner.Accumulate(g.accumulator[:0], g.accumulator[:], v)
 			return err
 		}
 	}
 	s.places[hash] = len(s.groups)
-	s.groups = append(s.groups, group[T]{first: v, record: s.task.Record, keyFrom: from, keyTo: len(s.keys), slice: slice})
+	s.groups = append(s.groups, group[T]{first: v, record: s.task.Record, keyFrom: from, keyTo: len(s.keys), slice: slice, earliest: at, latest: at})
 	_, err := s.combiner.Accumulate(s.groups[len(s.groups)-1].accumulator[:0], nil, v)
 	return err
 }
@@ -135,11 +161,12 @@ func (s *combiningStage[T]) process(from, to int) (int, error) {
 		return next, err
 	}
 	last := s.task.Record
-	more := &Combined{Form: s.form}
+	more := &Combined{Form: s.form, Spans: s.spans}
 	for i := range s.groups {
 		g := &s.groups[i]
 		s.task.Record = g.record // the current record determines the timestamp and the origin
 		more.Others, more.Accumulator = g.others, g.accumulator[:]
+		more.Earliest, more.Latest = g.earliest, g.latest
 		if err := s.send(g.first, more); err != nil {
 			return g.record, err
 		}

@@ -220,3 +220,11 @@ func (t *timing) end(ctx context.Context) error {
 		}
 	}
 }
+
+// PassedWatermark returns the newest watermark that the subtask has passed on, or math.MinInt64 if there is none yet.
+func (rt *Runtime) PassedWatermark() int64 {
+	if rt.a.time.passed == nil {
+		return math.MinInt64
+	}
+	return rt.a.time.passed.GetTimeMs()
+}

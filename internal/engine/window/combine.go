@@ -9,13 +9,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// Combine lets the senders of a window operator aggregate its values in advance, if that cannot change any result: the windows are
-// tumbling or sliding windows of event time, the order of values does not matter to fn, and no single value is ever emitted or causes
-// a result.
+// Combine lets the senders of a window operator aggregate its values in advance, if that cannot change any result: the windows
+// follow event time, the order of values does not matter to fn, and no single value is ever emitted or causes a result.
 func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T, ACC, OUT]) {
 	a := plan.Assigner
 	codec, err := statecodec.New[ACC]()
-	if err != nil || !aggregate.Commutes(fn) || a.kind == byCount || a.kind == bySession || a.processing {
+	if err != nil || !aggregate.Commutes(fn) || a.kind == byCount || a.processing {
 		return
 	}
 	d := a.definition()
@@ -23,23 +22,35 @@ func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T,
 	if a.months > 0 {
 		form += fmt.Sprintln(a.months)
 	}
+	if a.kind == bySession {
+		form += fmt.Sprintln("gap", d.GetGapMs())
+	}
+	n.BuiltIn.Combining.Spans = a.kind == bySession
 	n.BuiltIn.Combining.Form = crc32.ChecksumIEEE([]byte(form))
 	if plan.Lateness != 0 || plan.Late != nil {
 		return
 	}
 	n.BuiltIn.Combining.New = func() any {
-		windows, _ := a.aligned() // Plan.check has reported any error
-		return &combiner[T, ACC, OUT]{windows, Aggregated[T, ACC, OUT]{Fn: fn, codec: codec}}
+		c := &combiner[T, ACC, OUT]{gap: a.size.Milliseconds(), contents: Aggregated[T, ACC, OUT]{Fn: fn, codec: codec}}
+		if a.kind != bySession {
+			c.windows, _ = a.aligned() // Plan.check has reported any error
+		}
+		return c
 	}
 }
 
 type combiner[T, ACC, OUT any] struct {
+	// windows is nil for sessions, which have a gap.
 	windows  *Aligned
+	gap      int64
 	contents Aggregated[T, ACC, OUT]
 }
 
 // Slice implements chain.Combiner. Whether a value between two windows is late depends on its own time, so it is not combined.
 func (c *combiner[T, ACC, OUT]) Slice(at int64) (int64, bool) {
+	if c.windows == nil { // values that are less than a gap apart are in the same session
+		return at - floorMod(at, c.gap), true
+	}
 	if c.windows.slide > c.windows.size {
 		if _, inWindow := c.windows.LastOf(at); !inWindow {
 			return 0, false
@@ -57,7 +68,7 @@ func (c *combiner[T, ACC, OUT]) Accumulate(dst, old []byte, v T) ([]byte, error)
 func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
 	inTime, err := false, error(nil)
 	if c.Form == w.op.Node.BuiltIn.Combining.Form {
-		w.open.combined = c.Accumulator
+		w.open.combined = c
 		inTime, err = w.takeValue(v)
 		w.open.combined = nil
 	} else { // the windows of the other values were dropped when this version took over
@@ -75,8 +86,8 @@ func (o *openWindows[T, V]) accumulate(dst, old []byte, v T, place int64) ([]byt
 	case o.combined == nil:
 		return o.contents.Accumulate(dst, old, v, place)
 	case old == nil:
-		return append(dst, o.combined...), nil
+		return append(dst, o.combined.Accumulator...), nil
 	}
-	o.pair[0].Acc, o.pair[1].Acc = old, o.combined
+	o.pair[0].Acc, o.pair[1].Acc = old, o.combined.Accumulator
 	return o.contents.Merge(dst, o.pair[:])
 }

@@ -34,8 +34,8 @@ type openWindows[T, V any] struct {
 	// The field inputs holds the provisional values of the windows, and the field stamps withdraws their results.
 	inputs *provisional.Inputs
 	stamps *provisional.Results
-	// combined is the accumulator that the current combined record carries, or nil.
-	combined []byte
+	// combined describes the current record if that record stands for several values, and is nil otherwise.
+	combined *chain.Combined
 	// acc and pair are reusable buffers.
 	acc  []byte
 	pair [2]Part

@@ -61,14 +61,24 @@ func (s *sessionWindows[T, V]) sessionsOf(parts []Part, times []int64) []Window 
 	return s.open
 }
 
+// current returns the session that the current record forms by itself. A combined record has several values.
+func (s *sessionWindows[T, V]) current() Window {
+	if c := s.combined; c != nil {
+		return Window{Start: c.Earliest, End: Later(c.Latest, s.gap)}
+	}
+	return s.alone(s.at())
+}
+
 func (s *sessionWindows[T, V]) take(v T) (bool, error) {
-	at, reached := s.at(), s.reached()
+	own := s.current()
+	at := own.Start
+	reached := s.reached()
 	parts, err := s.Load()
 	if err != nil {
 		return true, err
 	}
 	if newest := len(parts) - 1; newest >= 0 && s.onlyGrows(parts[newest].session(), at, reached) {
-		parts[newest].end = max(parts[newest].end, Later(at, s.gap))
+		parts[newest].end = max(parts[newest].end, own.End)
 		if err := s.add(&parts[newest], v, at); err != nil {
 			return true, err
 		}
@@ -78,7 +88,7 @@ func (s *sessionWindows[T, V]) take(v T) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	w, first, end := mergeSessions(sessions, s.alone(at))
+	w, first, end := mergeSessions(sessions, own)
 	if s.givenUp(w, s.horizon()) {
 		return false, nil
 	}
@@ -86,7 +96,7 @@ func (s *sessionWindows[T, V]) take(v T) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	parts, i, err := s.partOf(parts, at, reached)
+	parts, i, err := s.partOf(parts, own, reached)
 	if err == nil {
 		err = s.add(&parts[i], v, at)
 	}
@@ -158,9 +168,8 @@ func (s *sessionWindows[T, V]) note(was Window) error {
 	return s.keepUntil(s.expiry(was))
 }
 
-// partOf merges the parts that a value with this timestamp joins into one part. If there are none, it adds an empty part.
-func (s *sessionWindows[T, V]) partOf(parts []Part, at, reached int64) (_ []Part, i int, err error) {
-	w := s.alone(at)
+// partOf merges the parts that touch w into one part. If there are none, it adds an empty part.
+func (s *sessionWindows[T, V]) partOf(parts []Part, w Window, reached int64) (_ []Part, i int, err error) {
 	for i < len(parts) && parts[i].end < w.Start {
 		i++
 	}
@@ -235,7 +244,7 @@ func (s *sessionWindows[T, V]) fold(in provisional.Input) error {
 	if err != nil {
 		return err
 	}
-	parts, i, err := s.partOf(parts, in.Time, math.MinInt64)
+	parts, i, err := s.partOf(parts, s.alone(in.Time), math.MinInt64)
 	if err == nil {
 		err = s.include(&parts[i], in)
 	}
