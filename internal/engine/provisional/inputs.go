@@ -185,8 +185,8 @@ func (p *Inputs) overflowTime() (int64, error) {
 	return int64(binary.BigEndian.Uint64(b)), nil
 }
 
-// keysBetween returns the keys of the inputs from one time to another, both included. They are valid until the state changes.
-func (p *Inputs) keysBetween(from, to int64) ([]string, error) {
+// keysBetween returns up to most keys of the inputs from one time to another, both included.
+func (p *Inputs) keysBetween(from, to int64, most int) (keys []string, err error) {
 	if empty, err := p.index.isEmpty(); empty || err != nil {
 		return nil, err
 	}
@@ -194,8 +194,13 @@ func (p *Inputs) keysBetween(from, to int64) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	first, last := Input{Time: from}, Input{Time: to, Origin: lastOrigin, number: math.MaxUint32}
-	return e.MapRange(string(first.key()), string(last.key())), nil
+	first := Input{Time: from}
+	last := Input{Time: to, Origin: lastOrigin, number: math.MaxUint32}
+	lastKey := last.key()
+	for c := e.MapSeek(first.key()); c.Valid() && len(keys) < most && bytes.Compare(c.Key(), lastKey) <= 0; c = c.Next() {
+		keys = append(keys, string(c.Key()))
+	}
+	return keys, nil
 }
 
 // get returns the stored input that has the same time, origin and number as the given input, or nil.
@@ -261,7 +266,7 @@ func (p *Inputs) Between(from, to int64) ([]Input, error) {
 	if p.index == nil {
 		return nil, nil
 	}
-	keys, err := p.keysBetween(from, to)
+	keys, err := p.keysBetween(from, to, math.MaxInt)
 	if err != nil {
 		return nil, err
 	}
@@ -283,7 +288,7 @@ func (p *Inputs) FirstTime(from, to int64) (at int64, found bool, err error) {
 // Times returns the times that have inputs, in order.
 func (p *Inputs) Times() (times []int64, err error) {
 	for from := int64(math.MinInt64); p.index != nil; {
-		keys, err := p.keysBetween(from, math.MaxInt64-1)
+		keys, err := p.keysBetween(from, math.MaxInt64-1, 1)
 		if err != nil || len(keys) == 0 {
 			return times, err
 		}
@@ -298,7 +303,7 @@ func (p *Inputs) Any() (bool, error) {
 	if p.index == nil {
 		return false, nil
 	}
-	keys, err := p.keysBetween(math.MinInt64, math.MaxInt64)
+	keys, err := p.keysBetween(math.MinInt64, math.MaxInt64, 1)
 	return len(keys) > 0, err
 }
 

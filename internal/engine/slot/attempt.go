@@ -102,7 +102,12 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 		user:      userContext{assigned: as.ctx},
 		published: published{limits: &s.limits},
 	}
-	a.store = workingcopy.New(workingcopy.Options{MaxBytes: s.cfg.WorkingCopyBytes, CoPartitioned: as.assign.GetCoPartitioned()})
+	a.store = workingcopy.New(workingcopy.Options{
+		MaxBytes:      s.cfg.WorkingCopyBytes,
+		CoPartitioned: as.assign.GetCoPartitioned(),
+		// A co-partitioned subtask recognizes new keys by their Gets, and checks that they are in the right partition.
+		StartsEmpty: as.assign.GetCheckpointsEnabled() && as.assign.GetRestoredCheckpointId() == 0 && !as.assign.GetCoPartitioned(),
+	})
 	a.gets = getter{link: &a.link, store: a.store}
 	a.flusher = flusher{store: a.store, link: &a.link, mostBytes: s.cfg.DirtyBytes, delay: flushDelay(&s.cfg, a.checkpoints())}
 	a.memory = memoryShare{cfg: &s.cfg, store: a.store, flusher: &a.flusher}

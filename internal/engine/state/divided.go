@@ -87,12 +87,12 @@ func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2
 
 // readWhole brings all of a divided map without a TTL into the working copy.
 func readWhole(op *chain.Operator, e workingcopy.Entry) error {
-	all := map[string][]byte{}
+	var all []statevalue.Entry
 	for en, err := range dividedEntries(op, e, false) {
 		if err != nil {
 			return err
 		}
-		all[string(en.Key)] = append([]byte{}, en.Value...)
+		all = append(all, en)
 	}
 	e.MapWhole(all)
 	return nil

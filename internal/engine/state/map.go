@@ -129,7 +129,7 @@ func (s *Map[K, V]) Clear() error {
 func (s *Map[K, V]) IsEmpty() (bool, error) {
 	e, err := s.op.Known(s.index)
 	if err != nil || !e.Divided() {
-		return err == nil && len(e.MapKeys()) == 0, err
+		return err == nil && (e.MapLen() == 0 || s.ttl && len(e.MapKeys()) == 0), err
 	}
 	for _, err := range dividedEntries(s.op, e, s.ttl) {
 		return false, s.Wrap("is empty", err)

@@ -4,6 +4,7 @@
 package waiting
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -76,22 +77,28 @@ func (q *queue) keyOf(kind byte, at int64) []byte {
 	return q.key
 }
 
-func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[1:timeEnd])) ^ 1<<63) }
+func timeOf(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[1:timeEnd]) ^ 1<<63) }
 
-// sorted returns the keys of the current key's timers and records, each in their order. They are valid until the map changes.
-func (q *queue) sorted() (e workingcopy.Entry, timers, records []string, err error) {
+// first returns the map keys of the current key's earliest timer and earliest record. Each is nil if there is none.
+func (q *queue) first() (e workingcopy.Entry, timer, record []byte, err error) {
 	e, err = q.entries.Whole()
 	if err != nil || e.MapLen() == 0 {
 		return e, nil, nil, err
 	}
-	timers = e.MapRange("\x00", "\x01")
-	if len(timers) < e.MapLen() {
-		records = e.MapRange("\x01", "\x02")
-	}
-	if len(timers) > 0 && len(timers[0]) < timeEnd || len(records) > 0 && len(records[0]) != recordKeyBytes {
+	timer = keyAt(e.MapSeek(nil), timerEntry)
+	record = keyAt(e.MapSeek([]byte{recordEntry}), recordEntry)
+	if timer != nil && len(timer) < timeEnd || record != nil && len(record) != recordKeyBytes {
 		return e, nil, nil, errDamaged
 	}
-	return e, timers, records, nil
+	return e, timer, record, nil
+}
+
+// keyAt returns the map key at a cursor if it belongs to an entry of the given kind, and otherwise nil.
+func keyAt(c workingcopy.Cursor, kind byte) []byte {
+	if !c.Valid() || len(c.Key()) == 0 || c.Key()[0] != kind {
+		return nil
+	}
+	return c.Key()
 }
 
 // hasRoom reports whether the map of the current key may grow.
@@ -155,17 +162,14 @@ func (q *queue) Blocks(at int64) (bool, error) {
 	if at <= watermark {
 		return false, nil
 	}
-	_, timers, records, err := q.sorted()
+	e, timer, record, err := q.first()
 	if err != nil {
 		return false, err
 	}
-	blocked := len(records) > 0 && timeOf(records[0]) <= at
-	for _, timer := range timers {
-		if due := timeOf(timer); due > watermark {
-			blocked = blocked || due < at
-			break
-		}
+	if timer != nil && timeOf(timer) <= watermark {
+		timer = keyAt(e.MapSeek(q.keyOf(timerEntry, watermark+1)), timerEntry)
 	}
+	blocked := record != nil && timeOf(record) <= at || len(timer) >= timeEnd && timeOf(timer) < at
 	return blocked && !isFarAhead(at), nil
 }
 
@@ -175,12 +179,12 @@ func isFarAhead(at int64) bool { return at > time.Now().Add(farAhead).UnixMilli(
 
 // BlocksAgain implements chain.Waiting.
 func (q *queue) BlocksAgain(r *chain.WaitingRecord) (bool, error) {
-	_, timers, records, err := q.sorted()
+	_, timer, record, err := q.first()
 	if err != nil || r.Forced {
 		return false, err
 	}
-	behindTimer := len(timers) > 0 && timeOf(timers[0]) < r.Time
-	behindRecord := len(records) > 0 && records[0] < string(q.recordKey(r))
+	behindTimer := timer != nil && timeOf(timer) < r.Time
+	behindRecord := record != nil && bytes.Compare(record, q.recordKey(r)) < 0
 	return behindTimer || behindRecord, nil
 }
 
@@ -220,35 +224,35 @@ func (q *queue) Fits(valueBytes int) bool {
 // forgetPastTimers removes the timers that the watermark has passed. They are about to fire, or someone has deleted them from a savepoint.
 func (q *queue) forgetPastTimers() error {
 	for {
-		_, timers, _, err := q.sorted()
-		if err != nil || len(timers) == 0 || timeOf(timers[0]) > q.op.Time.Watermark {
+		_, timer, _, err := q.first()
+		if err != nil || timer == nil || timeOf(timer) > q.op.Time.Watermark {
 			return err
 		}
-		if err := q.remove([]byte(timers[0]), 0); err != nil {
+		if err := q.remove(timer, 0); err != nil {
 			return err
 		}
 	}
 }
 
-// next returns the map key of the first record if that record may be released, and otherwise "". The result forced is set if the
-// record is released although an earlier timer is still pending.
-func (q *queue) next() (e workingcopy.Entry, key string, forced bool, err error) {
-	e, timers, records, err := q.sorted()
+// next returns the map key of the first record if that record may be released, and otherwise nil. forced is set if the record is
+// released although an earlier timer is still pending.
+func (q *queue) next() (e workingcopy.Entry, key []byte, forced bool, err error) {
+	e, timer, record, err := q.first()
 	switch {
-	case err != nil || len(records) == 0:
-		return e, "", false, err
-	case len(timers) == 0 || timeOf(records[0]) <= timeOf(timers[0]):
-		return e, records[0], false, nil
-	case !q.hasRoom(e) || isFarAhead(timeOf(records[0])):
-		return e, records[0], true, nil
+	case err != nil || record == nil:
+		return e, nil, false, err
+	case timer == nil || timeOf(record) <= timeOf(timer):
+		return e, record, false, nil
+	case !q.hasRoom(e) || isFarAhead(timeOf(record)):
+		return e, record, true, nil
 	}
-	return e, "", false, nil
+	return e, nil, false, nil
 }
 
 // Wake implements chain.Waiting.
 func (q *queue) Wake() error {
 	_, key, _, err := q.next()
-	if err != nil || key == "" {
+	if err != nil || key == nil {
 		return err
 	}
 	op := q.op
@@ -259,16 +263,16 @@ func (q *queue) Wake() error {
 // Take implements chain.Waiting.
 func (q *queue) Take(argument int) (*chain.WaitingRecord, error) {
 	e, key, forced, err := q.next()
-	if err != nil || key == "" {
+	if err != nil || key == nil {
 		return nil, err
 	}
-	value, _ := e.MapGet(key)
+	value, _ := e.MapGet(string(key))
 	if len(value) == 0 {
 		return nil, errDamaged
 	}
 	r := &chain.WaitingRecord{
 		Time:     timeOf(key),
-		Number:   binary.BigEndian.Uint64([]byte(key[timeEnd:])),
+		Number:   binary.BigEndian.Uint64(key[timeEnd:]),
 		Argument: int(value[0] & secondArgument),
 		Revision: value[0]&revision != 0,
 		Forced:   forced,
@@ -280,16 +284,16 @@ func (q *queue) Take(argument int) (*chain.WaitingRecord, error) {
 	if forced && !isFarAhead(r.Time) {
 		q.noticeNoRoom()
 	}
-	return r, q.remove([]byte(key), len(value))
+	return r, q.remove(key, len(value))
 }
 
 // Earliest implements chain.Waiting.
 func (q *queue) Earliest() (at int64, found bool) {
-	_, _, records, err := q.sorted()
-	if err != nil || len(records) == 0 { // the next read of the records reports the error
+	_, _, record, err := q.first()
+	if err != nil || record == nil { // the next read of the records reports the error
 		return math.MaxInt64, false
 	}
-	return timeOf(records[0]), true
+	return timeOf(record), true
 }
 
 func (q *queue) noticeNoRoom() {

@@ -71,13 +71,15 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		chain.Late(j.op, "", LeftState, v) // the row for that time may already be discarded
 		return nil
 	}
-	n, err := j.waiting.append(at, 0, v)
+	n, before, err := j.waiting.appendAfter(at, 0, v)
 	if err == nil && a.Provisional {
 		_, err = j.inputs.Keep(&a, storedAt(leftSide, n))
 	}
 	switch {
 	case err != nil:
 		return err
+	case at > reached && before == at: // an earlier value has set the timer
+		return nil
 	case at > reached:
 		return j.time.RegisterEventTimeTimer(at)
 	case a.Provisional:
@@ -197,15 +199,15 @@ func valueOrigin(at int64, n uint64) stamp.Place { return stamp.Place{at, int64(
 
 // rowAt returns the row that the current key had at a time, or nil.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowAt(at int64) (*R, error) {
-	_, places, err := j.rows.places(chain.BeginOfTime, at)
-	if err != nil || len(places) == 0 {
+	c, err := j.rows.newest(at)
+	if err != nil || !c.Valid() {
 		return nil, err
 	}
-	version, _, err := j.rows.get(places[len(places)-1])
-	if err != nil || len(version.v) == 0 {
+	version, err := j.rows.values.Decode(c.Value())
+	if err != nil || len(version) == 0 {
 		return nil, err
 	}
-	return &version.v[0], nil
+	return &version[0], nil
 }
 
 // OnTimer handles a timer of the current key.
@@ -243,8 +245,20 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 	if at > j.time.DataTime() {
 		return errors.Join(j.joinAll(at, at, false, out), j.time.Set(slot.DataTime, at, true))
 	}
-	if err := j.joinAll(chain.BeginOfTime, at, false, out); err != nil {
+	values, err := j.waiting.near(chain.BeginOfTime, at)
+	if err != nil {
 		return err
+	}
+	if err := j.waiting.drop(chain.BeginOfTime, at); err != nil {
+		return err
+	}
+	for _, w := range values {
+		if w.n&flagged != 0 {
+			continue
+		}
+		if err := j.emit(w, false, false, out); err != nil {
+			return err
+		}
 	}
 	return j.giveUp(at)
 }
@@ -252,7 +266,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) reach(at int64, out *chain.Collector[
 // joinAll joins the waiting values in a range of time. If the flag again is set, it also joins the values that have already been
 // joined.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, again bool, out *chain.Collector[OUT]) error {
-	values, err := j.waiting.between(from, to)
+	values, err := j.waiting.near(from, to)
 	if err != nil {
 		return err
 	}
@@ -307,16 +321,24 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) emit(w timed[L], joined, revises bool
 
 // giveUp discards all versions of the row up to a time, except the newest. It discards the newest too if that is a deletion.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) giveUp(through int64) error {
-	versions, err := j.rows.between(chain.BeginOfTime, through)
-	if err != nil {
-		return err
-	}
-	for i, v := range versions {
-		if i < len(versions)-1 || len(v.v) == 0 {
-			if err := j.rows.remove(v.at, v.n); err != nil {
-				return err
-			}
+	for {
+		c, err := j.rows.newest(through)
+		if err != nil || !c.Valid() {
+			return err
+		}
+		if older := c.Previous(); older.Valid() {
+			c = older
+		} else if deleted, err := j.isDeletion(c.Value()); err != nil || !deleted {
+			return err
+		}
+		if err := j.rows.values.Remove(c.Key()); err != nil {
+			return err
 		}
 	}
-	return nil
+}
+
+// isDeletion reports whether a stored version has no row.
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) isDeletion(stored []byte) (bool, error) {
+	version, err := j.rows.values.Decode(stored)
+	return len(version) == 0, err
 }

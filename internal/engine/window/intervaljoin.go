@@ -93,13 +93,27 @@ func (j *intervalJoin[K, L, R, OUT]) Open(op *chain.Operator) (err error) {
 // expireAt sets a timer for the expiry of a value. The parameter passed is the time up to which event timers have fired. If the
 // expiry is not after that time, the timer follows data time.
 func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
-	if rest := floorMod(at, j.step); rest != 0 {
-		at += j.step - rest
-	}
+	at = j.roundUp(at)
 	if at <= passed && (!j.strict || j.time.DataTime() < j.time.CurrentWatermark()) {
 		return j.time.Set(slot.DataTime, at, true)
 	}
 	return j.time.RegisterEventTimeTimer(at)
+}
+
+func (j *intervalJoin[K, L, R, OUT]) roundUp(at int64) int64 {
+	if rest := floorMod(at, j.step); rest != 0 {
+		return at + j.step - rest
+	}
+	return at
+}
+
+// expireAfter sets the timer of a new value that is kept for span, unless the value before it is waiting for the same timer.
+func (j *intervalJoin[K, L, R, OUT]) expireAfter(at, before, span int64) error {
+	passed := j.time.CurrentWatermark()
+	if before != chain.BeginOfTime && before+span > passed && j.roundUp(before+span) >= at+span {
+		return nil
+	}
+	return j.expireAt(at+span, passed)
 }
 
 // arrival says how a join treats the current value.
@@ -138,7 +152,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 		chain.Late(j.op, "", LeftState, v)
 		return nil
 	}
-	others, err := j.right.between(a.at+j.lower, a.at+j.upper)
+	others, err := j.right.near(a.at+j.lower, a.at+j.upper)
 	if err != nil {
 		return err
 	}
@@ -159,8 +173,8 @@ func (j *intervalJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) er
 	return j.stamps.End()
 }
 
-func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (n uint64, err error) {
-	n, err = j.left.append(a.at, 0, v)
+func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (uint64, error) {
+	n, before, err := j.left.appendAfter(a.at, 0, v)
 	if err == nil && a.Provisional {
 		_, err = j.inputs.Keep(&a.Admission, storedAt(leftSide, n))
 	}
@@ -170,7 +184,7 @@ func (j *intervalJoin[K, L, R, OUT]) keepLeft(a *arrival, v L, unmatched bool) (
 	if err != nil {
 		return 0, err
 	}
-	return n, j.expireAt(a.at+j.leftSpan, j.time.CurrentWatermark())
+	return n, j.expireAfter(a.at, before, j.leftSpan)
 }
 
 // leaveAlone notes that a left value has no partner. If the watermark has passed it, the flag promptly says whether to emit it at
@@ -199,7 +213,7 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 		chain.Late(j.op, "", RightState, v)
 		return nil
 	}
-	others, err := j.left.between(a.at-j.upper, a.at-j.lower)
+	others, err := j.left.near(a.at-j.upper, a.at-j.lower)
 	if err != nil {
 		return err
 	}
@@ -223,15 +237,15 @@ func (j *intervalJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) e
 	return j.stamps.End()
 }
 
-func (j *intervalJoin[K, L, R, OUT]) keepRight(a *arrival, v R) (n uint64, err error) {
-	n, err = j.right.append(a.at, 0, v)
+func (j *intervalJoin[K, L, R, OUT]) keepRight(a *arrival, v R) (uint64, error) {
+	n, before, err := j.right.appendAfter(a.at, 0, v)
 	if err == nil && a.Provisional {
 		_, err = j.inputs.Keep(&a.Admission, storedAt(rightSide, n))
 	}
 	if err != nil {
 		return 0, err
 	}
-	return n, j.expireAt(a.at+j.rightKept, j.time.CurrentWatermark())
+	return n, j.expireAfter(a.at, before, j.rightKept)
 }
 
 // matchAll notes that left values are about to get a partner. It returns the indexes of those that had been emitted without one.
@@ -374,7 +388,10 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 	if through < chain.EndOfTime {
 		through -= j.leftSpan
 	}
-	places, err := j.alone.takePlaces(chain.BeginOfTime, through)
+	places, err := j.alone.places(chain.BeginOfTime, through)
+	if err == nil {
+		err = j.alone.drop(chain.BeginOfTime, through)
+	}
 	if err != nil {
 		return err
 	}

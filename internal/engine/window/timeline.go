@@ -17,7 +17,9 @@ import (
 type timeline[V any] struct {
 	op     *chain.Operator
 	values *state.Map[[]byte, V]
-	place  []byte
+	buffer []byte
+	// found is the buffer of near.
+	found []timed[V]
 }
 
 func timelineOf[V any](op *chain.Operator, name string) (*timeline[V], error) {
@@ -26,8 +28,8 @@ func timelineOf[V any](op *chain.Operator, name string) (*timeline[V], error) {
 }
 
 func (l *timeline[V]) key(at int64, n uint64) []byte {
-	l.place = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(l.place[:0], uint64(at)^1<<63), n)
-	return l.place
+	l.buffer = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(l.buffer[:0], uint64(at)^1<<63), n)
+	return l.buffer
 }
 
 func (l *timeline[V]) put(at int64, n uint64, v V) error { return l.values.Put(l.key(at, n), v) }
@@ -45,52 +47,58 @@ func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(
 // flagged is a bit in the numbers of values. In a plain table join it marks a revision, and in an as-of join a value that has been joined.
 const flagged = 1 << 63
 
-// append puts a value after the others of its time, and returns its number. The parameter flag is 0 or the constant flagged.
+// append stores a value after the others of its time, and returns its number. flag is 0 or flagged.
 func (l *timeline[V]) append(at int64, flag uint64, v V) (n uint64, err error) {
-	_, places, err := l.places(at, at)
-	if err != nil {
-		return 0, err
-	}
-	if len(places) > 0 {
-		if n, err = l.following(at, places); err != nil {
-			return 0, err
-		}
-	}
-	return n | flag, l.put(at, n|flag, v)
+	n, _, err = l.appendAfter(at, flag, v)
+	return n, err
 }
 
-// following returns a number that no map key with this timestamp uses, with or without the flag.
-func (l *timeline[V]) following(at int64, places []string) (next uint64, err error) {
-	plain, _ := slices.BinarySearch(places, string(l.key(at, flagged)))
-	for _, i := range [...]int{plain - 1, len(places) - 1} {
-		if i < 0 {
-			continue
-		}
-		_, n, err := l.parse(places[i])
+// appendAfter is like append, and also returns the time of the value before the new one, or BeginOfTime if there is no such value.
+func (l *timeline[V]) appendAfter(at int64, flag uint64, v V) (n uint64, before int64, err error) {
+	before, last, err := l.before(at, math.MaxUint64)
+	if err != nil {
+		return 0, 0, err
+	}
+	if before == at {
+		n = last&^flagged + 1
+	}
+	if before == at && last&flagged != 0 { // the new number must also differ from those without the flag
+		plainAt, plain, err := l.before(at, flagged)
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
-		next = max(next, n&^flagged+1)
+		if plainAt == at {
+			n = max(n, plain+1)
+		}
 	}
-	return next, nil
+	return n | flag, before, l.put(at, n|flag, v)
 }
 
-// places returns the map keys of the values from one time to another, both included. All values of the current key are fetched and
-// kept in order, so a record costs only the values that it reads.
-func (l *timeline[V]) places(from, to int64) (workingcopy.Entry, []string, error) {
+// before returns the time and the number of the last value before the given ones. The time is BeginOfTime if there is no such value.
+func (l *timeline[V]) before(at int64, n uint64) (int64, uint64, error) {
+	_, c, err := l.seek(at, n)
+	previous := c.Previous()
+	if err != nil || !previous.Valid() {
+		return chain.BeginOfTime, 0, err
+	}
+	return l.parse(previous.Key())
+}
+
+// seek returns the position of the first value from a time and a number on. All values of the current key are fetched once and kept in
+// order, so a record pays only for the values that it reads.
+func (l *timeline[V]) seek(at int64, n uint64) (workingcopy.Entry, workingcopy.Cursor, error) {
 	e, err := l.values.Whole()
-	if err != nil {
-		return e, nil, err
+	if err != nil || e.MapLen() == 0 {
+		return e, workingcopy.Cursor{}, err
 	}
-	first := string(l.key(from, 0)) // copied before key reuses its buffer
-	return e, e.MapRange(first, string(l.key(to, math.MaxUint64))), nil
+	return e, e.MapSeek(l.key(at, n)), nil
 }
 
-func (l *timeline[V]) parse(place string) (at int64, n uint64, err error) {
+func (l *timeline[V]) parse(place []byte) (at int64, n uint64, err error) {
 	if len(place) != 2*NumberBytes {
 		return 0, 0, l.values.Wrap("read", fmt.Errorf("%w: a key has %d bytes", errWindowState, len(place)))
 	}
-	return int64(binary.BigEndian.Uint64([]byte(place)) ^ 1<<63), binary.BigEndian.Uint64([]byte(place[NumberBytes:])), nil
+	return int64(binary.BigEndian.Uint64(place) ^ 1<<63), binary.BigEndian.Uint64(place[NumberBytes:]), nil
 }
 
 // timed is a value of a timeline.
@@ -102,20 +110,34 @@ type timed[V any] struct {
 
 // between returns the values from one time to another, both included.
 func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
-	e, places, err := l.places(from, to)
+	return l.appendBetween(nil, from, to)
+}
+
+// near is like between, but its result is valid only until the next call.
+func (l *timeline[V]) near(from, to int64) (_ []timed[V], err error) {
+	const mostKept = 1024
+	if cap(l.found) > mostKept {
+		l.found = nil
+	}
+	l.found, err = l.appendBetween(l.found[:0], from, to)
+	return l.found, err
+}
+
+func (l *timeline[V]) appendBetween(found []timed[V], from, to int64) ([]timed[V], error) {
+	_, c, err := l.seek(from, 0)
 	if err != nil {
 		return nil, err
 	}
-	found := make([]timed[V], len(places))
-	for i, place := range places {
-		f := &found[i]
-		if f.at, f.n, err = l.parse(place); err != nil {
+	for ; c.Valid(); c = c.Next() {
+		at, n, err := l.parse(c.Key())
+		if err != nil || at > to {
+			return found, err
+		}
+		v, err := l.values.Decode(c.Value())
+		if err != nil {
 			return nil, err
 		}
-		value, _ := e.MapGet(place)
-		if f.v, err = l.values.Decode(value); err != nil {
-			return nil, err
-		}
+		found = append(found, timed[V]{at, n, v})
 	}
 	return found, nil
 }
@@ -146,61 +168,78 @@ func (l *timeline[V]) list(from, to int64, inputs []provisional.Input) (values [
 
 // each calls the function visit with the time and the number of the values from one time to another, without decoding them.
 func (l *timeline[V]) each(from, to int64, visit func(at int64, n uint64) error) error {
-	_, places, err := l.places(from, to)
+	places, err := l.places(from, to) // visit may change the values
 	if err != nil {
 		return err
 	}
-	for _, place := range slices.Clone(places) { // visit may change the values
-		at, n, err := l.parse(place)
-		if err == nil {
-			err = visit(at, n)
-		}
-		if err != nil {
+	for _, p := range places {
+		if err := visit(p.at, p.n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// place identifies a value of a timeline.
+type place struct {
+	at int64
+	n  uint64
+}
+
+// places returns the places of the values from one time to another, both included.
+func (l *timeline[V]) places(from, to int64) (places []place, err error) {
+	_, c, err := l.seek(from, 0)
+	if err != nil {
+		return nil, err
+	}
+	for ; c.Valid(); c = c.Next() {
+		at, n, err := l.parse(c.Key())
+		if err != nil || at > to {
+			return places, err
+		}
+		places = append(places, place{at, n})
+	}
+	return places, nil
+}
+
 // has reports whether there is a value from one time to another.
 func (l *timeline[V]) has(from, to int64) (bool, error) {
-	_, places, err := l.places(from, to)
-	return len(places) > 0, err
+	at, found, err := l.first(from)
+	return found && at <= to, err
 }
 
 // The method first returns the earliest timestamp, at or after the given time, that has a value.
 func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
-	_, places, err := l.places(from, chain.EndOfTime)
-	if err != nil || len(places) == 0 {
+	_, c, err := l.seek(from, 0)
+	if err != nil || !c.Valid() {
 		return 0, false, err
 	}
-	at, _, err = l.parse(places[0])
+	at, _, err = l.parse(c.Key())
 	return at, true, err
 }
 
-// takePlaces removes the values in a range of time without decoding them, and returns their map keys.
-func (l *timeline[V]) takePlaces(from, to int64) ([]string, error) {
-	_, places, err := l.places(from, to)
-	places = slices.Clone(places) // removing changes the sorted list that places points into
-	for _, place := range places {
-		l.place = append(l.place[:0], place...)
-		if err == nil {
-			err = l.values.Remove(l.place)
-		}
-	}
-	return places, err
+// newest returns the position of the last value up to a time. It is not valid if there is no such value.
+func (l *timeline[V]) newest(through int64) (workingcopy.Cursor, error) {
+	_, c, err := l.seek(through, math.MaxUint64)
+	return c.Previous(), err
 }
 
 // drop removes the values in a range of time.
 func (l *timeline[V]) drop(from, to int64) error {
-	_, err := l.takePlaces(from, to)
-	return err
+	for {
+		e, c, err := l.seek(from, 0)
+		if err != nil || !c.Valid() {
+			return err
+		}
+		if at, _, err := l.parse(c.Key()); err != nil || at > to {
+			return err
+		}
+		e.MapRemoveAt(c)
+	}
 }
 
-// get returns the value for a map key, as returned by takePlaces.
-func (l *timeline[V]) get(place string) (v timed[V], found bool, err error) {
-	if v.at, v.n, err = l.parse(place); err == nil {
-		v.v, found, err = l.values.Get(l.key(v.at, v.n))
-	}
-	return v, found, err
+// get returns the value at a place.
+func (l *timeline[V]) get(p place) (timed[V], bool, error) {
+	v, found, err := l.values.Get(l.key(p.at, p.n))
+	return timed[V]{p.at, p.n, v}, found, err
 }

@@ -1,8 +1,7 @@
 package workingcopy
 
 import (
-	"maps"
-	"slices"
+	"iter"
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
@@ -14,8 +13,8 @@ type change struct {
 	op statevalue.Op
 	// operand is the operand of op. Maps do not use it.
 	operand []byte
-	// cells holds the entries that were put into a map. A nil value means that the key was removed.
-	cells map[string][]byte
+	// cells holds the entries that were put into a map, and an absent cell for each removed key.
+	cells *cells
 	// bytes is the total size of cells.
 	bytes int
 }
@@ -47,19 +46,38 @@ func (c *change) add(s statevalue.State, op statevalue.Op, operand []byte) {
 	}
 }
 
-// put adds an entry of a map; a nil value removes it.
-func (c *change) put(key string, value []byte) {
+// put adds an entry of a map, or the removal of a key if the cell is absent. The cell's flag unsent counts only for a key that is new to the
+// change.
+func (c *change) put(entry cell) {
 	if c.op == 0 {
 		c.op = statevalue.OpMapPut
 	}
 	if c.cells == nil {
-		c.cells = map[string][]byte{}
+		c.cells = new(cells)
 	}
-	if old, ok := c.cells[key]; ok {
-		c.bytes -= len(key) + len(old) + cellBytes
+	at, found := seek(c.cells, entry.key())
+	if !found {
+		c.cells.insert(at, entry)
+		c.bytes += len(entry.data) + cellBytes
+		return
 	}
-	c.cells[key] = value
-	c.bytes += len(key) + len(value) + cellBytes
+	old := at.cell()
+	if old.unsent && entry.absent {
+		c.forget(at)
+		return
+	}
+	entry.unsent = old.unsent
+	c.bytes += len(entry.data) - len(old.data)
+	*old = entry
+}
+
+// forget takes a cell out of the change. A change that only added cells, and has none left, is no change.
+func (c *change) forget(at Cursor) {
+	c.bytes -= len(at.cell().data) + cellBytes
+	c.cells.remove(at)
+	if c.op == statevalue.OpMapPut && c.cells.len() == 0 {
+		c.op = 0
+	}
 }
 
 // clear removes the whole map.
@@ -77,8 +95,8 @@ func (c *change) follow(s statevalue.State, next *change) {
 	case next.op == statevalue.OpPut:
 		*c = *next
 	default:
-		for key, value := range next.cells {
-			c.put(key, value)
+		for entry := range next.cells.all() {
+			c.put(*entry)
 		}
 	}
 }
@@ -96,18 +114,18 @@ func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 	case c.op == statevalue.OpPut && c.bytes > operandBytes:
 		return statevalue.OpDelete, nil // the following operations fill an empty map
 	}
-	keys := c.someKeys()
-	for _, key := range keys {
-		if c.op == statevalue.OpMapPut && c.cells[key] == nil && len(operand) < removedBytes {
-			operand = statevalue.AppendKey(operand, []byte(key))
+	for entry := range c.firstCells() {
+		if c.op == statevalue.OpMapPut && entry.absent && len(operand) < removedBytes {
+			operand = statevalue.AppendKey(operand, entry.key())
 		}
 	}
 	if len(operand) > 0 {
 		return statevalue.OpMapDelete, operand
 	}
-	for _, key := range keys {
-		if value := c.cells[key]; value != nil {
-			operand = statevalue.AppendEntry(operand, []byte(key), value)
+	operand = make([]byte, 0, min(c.bytes, operandBytes))
+	for entry := range c.firstCells() {
+		if !entry.absent {
+			operand = statevalue.AppendEntry(operand, entry.key(), entry.value())
 		}
 	}
 	if len(operand) == 0 {
@@ -116,22 +134,18 @@ func (c *change) next(kind statevalue.Kind) (op statevalue.Op, operand []byte) {
 	return c.op, operand
 }
 
-// someKeys returns the sorted keys for the next operation.
-func (c *change) someKeys() []string {
-	if c.bytes <= operandBytes {
-		return slices.Sorted(maps.Keys(c.cells))
-	}
-	var keys []string
-	bytes := 0
-	for key, value := range c.cells {
-		bytes += len(key) + len(value) + cellBytes
-		if bytes > operandBytes && len(keys) > 0 {
-			break // a large entry is sent alone, because it may reach the size limit of an operand
+// firstCells yields as many cells as fit into one operation. A large cell goes alone, because it may be as long as an operand can be.
+func (c *change) firstCells() iter.Seq[*cell] {
+	return func(yield func(*cell) bool) {
+		bytes := 0
+		for entry := range c.cells.all() {
+			size := len(entry.data) + cellBytes
+			if bytes > 0 && bytes+size > operandBytes || !yield(entry) {
+				return
+			}
+			bytes += size
 		}
-		keys = append(keys, key)
 	}
-	slices.Sort(keys)
-	return keys
 }
 
 // firstElements returns the prefix of a list that fits into one operation.
@@ -179,10 +193,11 @@ func (c *change) taken(kind statevalue.Kind, op statevalue.Op, operand []byte) b
 		if err != nil {
 			break
 		}
-		c.bytes -= len(key) + len(c.cells[string(key)]) + cellBytes
-		delete(c.cells, string(key))
+		if at, found := seek(c.cells, key); found {
+			c.forget(at)
+		}
 	}
-	if len(c.cells) == 0 {
+	if c.cells.len() == 0 {
 		*c = change{}
 	}
 	return c.op == 0

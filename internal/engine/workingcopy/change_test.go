@@ -11,7 +11,7 @@ func TestChange_LargeEntriesOfAMapGoApart(t *testing.T) {
 	const limit = 128 << 10
 	var c change
 	for i, size := range []int{limit - 9, 60 << 10, limit - 9, 10, 100 << 10} {
-		c.put(string(rune('a'+i)), make([]byte, size))
+		c.put(newCell(string(rune('a'+i)), make([]byte, size), 0))
 	}
 	entries := 0
 	for done := false; !done; {

@@ -208,7 +208,9 @@ func (f *frameBuilder) takeChange(e Entry, newest bool) bool {
 	}
 	d := e.detail()
 	c := &d.pending
-	if !newest {
+	if newest {
+		e.simplify()
+	} else {
 		c = sealedChange(e)
 	}
 	for done := c.op == 0; !done; {

@@ -144,6 +144,7 @@ func (e Entry) load(value []byte, found byte) error {
 	if !e.loading {
 		return nil
 	}
+	e.noteAnswer(found != 0)
 	if found == dividedAnswer && (e.table.rules == nil || e.table.rules.State.Kind == statevalue.Value) {
 		e.table.store.parts = append(e.table.store.parts, &Part{entry: e, page: true, whole: true})
 		return nil

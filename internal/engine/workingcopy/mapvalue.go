@@ -1,9 +1,6 @@
 package workingcopy
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
@@ -16,7 +13,7 @@ func (e Entry) fillMap(value []byte, changes []*change) error {
 		if err != nil {
 			return err
 		}
-		e.setCell(string(en.Key), slices.Clone(en.Value), en.TimeMs)
+		e.setCell(newCell(string(en.Key), en.Value, en.TimeMs))
 		value = rest
 	}
 	now := e.table.ttl().NowMs
@@ -24,11 +21,11 @@ func (e Entry) fillMap(value []byte, changes []*change) error {
 		if c.op == statevalue.OpPut {
 			d.noCells()
 		}
-		for key, value := range c.cells {
-			if value == nil {
-				e.dropCell(key)
-			} else {
-				e.setCell(key, value, now)
+		for entry := range c.cells.all() {
+			if !entry.absent {
+				e.setCell(entry.at(now))
+			} else if at, found := seek(d.cells, entry.key()); found {
+				e.dropCell(at)
 			}
 		}
 	}
@@ -36,47 +33,54 @@ func (e Entry) fillMap(value []byte, changes []*change) error {
 }
 
 // cellSize returns the size of an entry in the map's encoding.
-func (e Entry) cellSize(key string, value []byte) int {
-	n := len(key) + len(value) + cellBytes
+func (e Entry) cellSize(dataBytes int) int {
 	if e.table.rules.State.TTLMs > 0 {
-		n += statevalue.TimeBytes
+		return dataBytes + cellBytes + statevalue.TimeBytes
 	}
-	return n
+	return dataBytes + cellBytes
 }
 
 // CellBytes returns the size of a key and its value as an entry of the map.
-func (e Entry) CellBytes(key string, value []byte) int { return e.cellSize(key, value) }
+func (e Entry) CellBytes(key string, value []byte) int { return e.cellSize(len(key) + len(value)) }
 
-func (e Entry) setCell(key string, value []byte, timeMs int64) {
+// setCell adds a cell to the content of a known or divided map, and reports whether its key is new there.
+func (e Entry) setCell(c cell) (added bool) {
 	d := e.detail()
-	if old, ok := d.cells[key]; ok {
-		d.size -= e.cellSize(key, old.value)
-	} else if d.order != nil {
-		d.order.add(key)
+	if d.cells == nil {
+		d.cells = new(cells)
 	}
-	d.cells[key] = cell{value: value, timeMs: timeMs}
-	d.size += e.cellSize(key, value)
+	old, replaced := d.cells.set(c)
+	if replaced {
+		d.size -= e.cellSize(len(old.data))
+	}
+	d.size += e.cellSize(len(c.data))
+	d.large = d.large || d.size > operandBytes
+	return !replaced
 }
 
-func (e Entry) dropCell(key string) {
-	if c, ok := e.detail().cells[key]; ok {
-		e.detail().size -= e.cellSize(key, c.value)
-		delete(e.detail().cells, key)
-		if o := e.detail().order; o != nil {
-			o.remove(key)
-		}
-	}
+func (e Entry) dropCell(at Cursor) {
+	d := e.detail()
+	d.size -= e.cellSize(len(at.cell().data))
+	d.cells.remove(at)
+}
+
+// noCells gives the entry new, empty cells. The old cells stay unchanged, for Undo.
+func (d *detail) noCells() {
+	d.cells = nil
+	d.size = 0
 }
 
 // MapKnows reports whether MapGet can answer for a key, because the map is known or this process has changed that key.
 func (e Entry) MapKnows(key string) bool {
 	d := e.detail()
-	if d.divided {
-		_, ok := d.cells[key]
-		return ok
+	switch {
+	case d.divided:
+		return d.cells.get(key) != nil
+	case d.known:
+		return true
 	}
 	_, _, ok := e.mapChange(key)
-	return d.known || ok
+	return ok
 }
 
 // mapChange looks up a key in the local changes of a map that is not known. With a TTL it always returns ok == false, because
@@ -90,8 +94,8 @@ func (e Entry) mapChange(key string) (value []byte, found, ok bool) {
 		changes = append(changes, e.table.asides.at(e.aside).change)
 	}
 	for _, c := range changes {
-		if value, ok := c.cells[key]; ok {
-			return value, value != nil, true
+		if entry := c.cells.get(key); entry != nil {
+			return entry.value(), !entry.absent, true
 		}
 		if c.op == statevalue.OpPut {
 			return nil, false, true
@@ -107,23 +111,24 @@ func (e Entry) MapGet(key string) (value []byte, found bool) {
 		value, found, _ = e.mapChange(key)
 		return value, found
 	}
-	c, ok := e.detail().cells[key]
-	if !ok || c.absent {
+	c := e.detail().cells.get(key)
+	if c == nil || c.absent {
 		return nil, false
 	}
+	value = c.value()
 	r, ttl := e.table.rules, e.table.ttl()
 	if ttl.Expired(c.timeMs) {
 		e.MapRemove(key)
-		return c.value, r.ReturnExpired
+		return value, r.ReturnExpired
 	}
 	if r.RefreshOnRead && ttl.Ms > 0 && c.timeMs != ttl.NowMs {
-		e.MapPut(key, c.value)
+		e.MapPut(key, value)
 	}
-	return c.value, true
+	return value, true
 }
 
 // beginKey is like begin, for a change to one key of a map.
-func (e Entry) beginKey(key string) *change {
+func (e Entry) beginKey(key []byte) *change {
 	c := e.begin()
 	if j := e.table.store.journal; j != nil {
 		j.noteKey(e, key)
@@ -133,42 +138,59 @@ func (e Entry) beginKey(key string) *change {
 
 // MapPut sets the value of a key of a map. The bytes are copied.
 func (e Entry) MapPut(key string, value []byte) {
-	value = append([]byte{}, value...)
-	e.beginKey(key).put(key, value)
+	ttl := e.table.ttl()
+	entry := newCell(key, value, ttl.NowMs)
+	c := e.beginKey(entry.key())
 	if e.Known() {
-		e.setCell(key, value, e.table.ttl().NowMs)
+		added := e.setCell(entry)
+		entry.unsent = added && e.detail().known && ttl.Ms == 0 // the host may still have an expired value
 	}
+	c.put(entry)
 	e.settle()
 }
 
 // MapBytesWith returns the size that the map would have after MapPut, including expired entries. For a map that is not known, it counts only
 // this process's changes.
 func (e Entry) MapBytesWith(key string, value []byte) int {
-	n := e.StoredBytes() + e.cellSize(key, value)
-	if old, ok := e.detail().cells[key]; e.detail().known && ok {
-		n -= e.cellSize(key, old.value)
+	n := e.StoredBytes() + e.CellBytes(key, value)
+	if d := e.detail(); d.known {
+		if old := d.cells.get(key); old != nil {
+			n -= e.cellSize(len(old.data))
+		}
 	}
 	return n
 }
 
 // MapRemove removes a key of a map.
 func (e Entry) MapRemove(key string) {
-	if c, ok := e.detail().cells[key]; e.detail().known && !ok || c.absent {
+	d := e.detail()
+	at, found := seek(d.cells, key)
+	if d.known && found {
+		e.MapRemoveAt(at)
 		return
 	}
-	e.beginKey(key).put(key, nil)
-	switch d := e.detail(); {
-	case d.divided:
-		e.putCell(key, nil, 0)
-	case d.known:
-		e.dropCell(key)
+	if d.known || found && at.cell().absent {
+		return
 	}
+	removal := absentCell(key)
+	e.beginKey(removal.key()).put(removal)
+	if d.divided {
+		e.setCell(removal)
+	}
+	e.settle()
+}
+
+// MapRemoveAt removes the entry at a cursor of MapSeek.
+func (e Entry) MapRemoveAt(at Cursor) {
+	removal := at.cell().removal()
+	e.beginKey(removal.key()).put(removal)
+	e.dropCell(at)
 	e.settle()
 }
 
 // MapClear removes the whole map.
 func (e Entry) MapClear() {
-	if e.detail().known && len(e.detail().cells) == 0 {
+	if e.detail().known && e.MapLen() == 0 {
 		return
 	}
 	c := e.begin()
@@ -186,9 +208,58 @@ func (e Entry) MapClear() {
 // MapKeys returns the keys of a known map that MapGet finds, in the order of their bytes.
 func (e Entry) MapKeys() []string {
 	r, ttl := e.table.rules, e.table.ttl()
-	keys := slices.Sorted(maps.Keys(e.detail().cells))
-	if ttl.Ms == 0 || r.ReturnExpired {
-		return keys
+	keys := make([]string, 0, e.MapLen())
+	for c := range e.detail().cells.all() {
+		if r.ReturnExpired || !ttl.Expired(c.timeMs) {
+			keys = append(keys, string(c.key()))
+		}
 	}
-	return slices.DeleteFunc(keys, func(key string) bool { return ttl.Expired(e.detail().cells[key].timeMs) })
+	return keys
+}
+
+// MapSeek returns the position of the first entry whose key is not before key. The map must have no TTL, and must be known and not divided.
+func (e Entry) MapSeek(key []byte) Cursor {
+	at, _ := seek(e.detail().cells, key)
+	return at
+}
+
+// MapLen returns the number of entries of a known map that is not divided, including expired entries.
+func (e Entry) MapLen() int { return e.detail().cells.len() }
+
+// MapWhole replaces a divided map without a TTL by its whole content, which includes this process's changes. From then on the map is known.
+func (e Entry) MapWhole(entries []statevalue.Entry) {
+	d := e.detail()
+	d.known, d.divided = true, false
+	d.large = true
+	d.noCells()
+	for _, en := range entries {
+		e.setCell(newCell(string(en.Key), en.Value, 0))
+	}
+	e.settle()
+}
+
+// simplify rewrites the pending change of a known map as a replacement, if the change has all entries of the map. The host then need not
+// read the former value, or hear of each removed key.
+func (e Entry) simplify() {
+	d := e.detail()
+	c := &d.pending
+	if c.op != statevalue.OpMapPut || !d.known || e.table.rules.State.TTLMs > 0 || d.large || d.cells.len() > c.cells.len() {
+		return
+	}
+	puts := 0
+	for entry := range c.cells.all() {
+		if !entry.absent {
+			puts++
+		}
+	}
+	switch {
+	case puts != d.cells.len():
+	case puts == c.cells.len():
+		c.op = statevalue.OpPut
+	default:
+		c.clear()
+		for entry := range d.cells.all() {
+			c.put(*entry)
+		}
+	}
 }

@@ -3,7 +3,6 @@ package workingcopy
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -85,29 +84,22 @@ func (e Entry) divide(changes []*change) {
 	if e.table.rules.State.Kind == statevalue.Map {
 		now := e.table.ttl().NowMs
 		for _, c := range changes {
-			for key, value := range c.cells {
-				e.putCell(key, value, now)
+			for entry := range c.cells.all() {
+				e.setCell(entry.at(now))
 			}
 		}
 	}
 	e.settle()
 }
 
-// putCell caches the value of a key of a divided map. A nil value means that the map lacks the key.
-func (e Entry) putCell(key string, value []byte, timeMs int64) {
-	e.dropCell(key)
-	e.detail().cells[key] = cell{value: value, timeMs: timeMs, absent: value == nil}
-	e.detail().size += e.cellSize(key, value)
-}
-
 // Learn keeps the answer to WantCell in the entry.
 func (p *Part) Learn() error {
 	e, key := p.entry, string(p.part)
-	if _, known := e.detail().cells[key]; known {
+	if e.detail().cells.get(key) != nil {
 		return nil
 	}
 	if !p.found {
-		e.putCell(key, nil, 0)
+		e.setCell(absentCell(key))
 		e.settle()
 		return nil
 	}
@@ -115,7 +107,7 @@ func (p *Part) Learn() error {
 	if err != nil || string(en.Key) != key {
 		return fmt.Errorf("%w: an entry of a map is not the one that was asked for", ErrMalformed)
 	}
-	e.putCell(key, slices.Clone(en.Value), en.TimeMs)
+	e.setCell(newCell(key, en.Value, en.TimeMs))
 	e.settle()
 	return nil
 }
@@ -188,9 +180,10 @@ func (r *Request) section(k sectionKey) int {
 // Cells returns a copy of the known entries of a divided map. The value is nil for a key that the map is known to lack.
 func (e Entry) Cells() map[string][]byte {
 	d, ttl := e.detail(), e.table.ttl()
-	out := make(map[string][]byte, len(d.cells))
-	for key, c := range d.cells {
-		out[key] = c.value
+	out := make(map[string][]byte, d.cells.len())
+	for c := range d.cells.all() {
+		key := string(c.key())
+		out[key] = c.value()
 		if c.absent || ttl.Expired(c.timeMs) && !e.table.rules.ReturnExpired {
 			out[key] = nil
 		}

@@ -36,22 +36,15 @@ type detail struct {
 	pending change
 	// divided is set if the host stores the value in parts.
 	divided bool
-	// cells holds the content of a known map, or the cached entries of a divided map. The field size is the size of its encoding.
-	cells map[string]cell
+	// large is set if a map has ever been so large that the host may have divided it. Replacing such a map costs the host a scan.
+	large bool
+	// cells holds the content of a known map, or the cached entries of a divided map. size is the size of its encoding.
+	cells *cells
 	size  int
-	order *order
 	// cost is the contribution of pending to Store.unflushed.
 	cost int
 	// counted is the entry's contribution to Store.bytes, apart from its key and overhead.
 	counted int
-}
-
-// cell is one entry of a map.
-type cell struct {
-	value  []byte
-	timeMs int64
-	// absent is set if a divided map is known to lack the key.
-	absent bool
 }
 
 // detailOverhead is the memory that a detail uses in addition to its data.

@@ -18,14 +18,17 @@ type Store struct {
 	byID          map[uint32]*Table
 	timers        []*Timers
 	coPartitioned bool
-	maxBytes      int
-	bytes         int
-	unflushed     int
-	gen           uint32 // the generation that changes belong to now
-	sealedGen     uint32 // changes up to this generation are sealed; 0 if no seal is unfinished
-	acked         uint64
-	wants         []Entry
-	parts         []*Part // wanted parts of divided lists, maps and values
+	// startedEmpty is set as long as no answer of the host contradicts Options.StartsEmpty. answers counts the answered keys until then.
+	startedEmpty bool
+	answers      int
+	maxBytes     int
+	bytes        int
+	unflushed    int
+	gen          uint32 // the generation that changes belong to now
+	sealedGen    uint32 // changes up to this generation are sealed; 0 if no seal is unfinished
+	acked        uint64
+	wants        []Entry
+	parts        []*Part // wanted parts of divided lists, maps and values
 	// sent holds, for each value that is sent in pieces, the number of bytes sent so far.
 	sent         map[*line]int
 	hand         hand
@@ -48,11 +51,13 @@ type Options struct {
 	MaxBytes int
 	// CoPartitioned is set if every key belongs to a key group that the caller names (rule 4.5).
 	CoPartitioned bool
+	// StartsEmpty is set if the host has no state for the attempt, so that a key which was never evicted needs no Get.
+	StartsEmpty bool
 }
 
 // New makes an empty store.
 func New(o Options) *Store {
-	return &Store{byID: map[uint32]*Table{}, maxBytes: o.MaxBytes, coPartitioned: o.CoPartitioned, gen: 1}
+	return &Store{byID: map[uint32]*Table{}, maxBytes: o.MaxBytes, coPartitioned: o.CoPartitioned, startedEmpty: o.StartsEmpty, gen: 1}
 }
 
 // Table returns the table of a state, and creates it if necessary.
@@ -101,6 +106,9 @@ func (s *Store) Evict() {
 	if s.bytes <= s.maxBytes {
 		return
 	}
+	if s.startedEmpty && s.evictVacant() {
+		return
+	}
 	lines := 0
 	for _, t := range s.tables {
 		lines += t.lines.made
@@ -112,6 +120,7 @@ func (s *Store) Evict() {
 		case c.used:
 			c.used = false
 		case s.clean(c):
+			s.startedEmpty = false
 			t.remove(n)
 		}
 	}

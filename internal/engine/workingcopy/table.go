@@ -233,9 +233,13 @@ func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 		e.valueLen = beyond
 		e.settle()
 	}
-	if !t.blind {
+	switch {
+	case t.blind:
+	case !s.hasAllKeys():
 		e.loading = true
 		s.wants = append(s.wants, e)
+	case t.rules != nil:
+		e.detail().known = true
 	}
 	return e
 }

@@ -20,10 +20,8 @@ type before struct {
 	// separately.
 	detail detail
 	// key is the map key that changed, if only one did. Saving just that key avoids copying a large map.
-	key                 *string
-	cell                cell
-	pending             []byte
-	hadCell, hadPending bool
+	key           []byte
+	cell, pending cell
 }
 
 type span struct{ from, to int }
@@ -92,10 +90,14 @@ func (j *journal) noteOp(e Entry, op statevalue.Op) {
 }
 
 // noteKey saves the state that a change to one map key will overwrite.
-func (j *journal) noteKey(e Entry, key string) {
-	b := before{entry: e, found: e.found, detail: *e.detail(), key: &key}
-	b.cell, b.hadCell = b.detail.cells[key]
-	b.pending, b.hadPending = b.detail.pending.cells[key]
+func (j *journal) noteKey(e Entry, key []byte) {
+	b := before{entry: e, found: e.found, detail: *e.detail(), key: key}
+	if at, found := seek(b.detail.cells, key); found {
+		b.cell = *at.cell()
+	}
+	if at, found := seek(b.detail.pending.cells, key); found {
+		b.pending = *at.cell()
+	}
 	j.changes = append(j.changes, b)
 }
 
@@ -110,28 +112,27 @@ func (j *journal) restore(b *before) {
 	copy(old.value, j.of(b.value))
 	copy(old.pending.operand, j.of(b.operand))
 	if b.key != nil {
-		putBack(old.cells, *b.key, b.cell, b.hadCell)
-		putBack(old.pending.cells, *b.key, b.pending, b.hadPending)
+		putBack(old.cells, b.key, b.cell)
+		putBack(old.pending.cells, b.key, b.pending)
 	}
 	b.entry.found = b.found
 	d.known, d.divided, d.value, d.cells, d.size, d.pending = old.known, old.divided, old.value, old.cells, old.size, old.pending
-	d.order = nil
 	if d.divided {
 		// Cells that were read since then stay cached.
 		d.size = 0
-		for key, c := range d.cells {
-			d.size += b.entry.cellSize(key, c.value)
+		for c := range d.cells.all() {
+			d.size += b.entry.cellSize(len(c.data))
 		}
 	}
 	b.entry.settle()
 }
 
-func putBack[V any](m map[string]V, key string, value V, had bool) {
-	switch {
-	case had:
-		m[key] = value
-	case m != nil:
-		delete(m, key)
+// putBack gives a key its former cell, or removes the key if that cell is the zero value.
+func putBack(m *cells, key []byte, former cell) {
+	if former.data != nil {
+		m.set(former)
+	} else if at, found := seek(m, key); found {
+		m.remove(at)
 	}
 }
 

@@ -178,9 +178,9 @@ func (e Entry) DropExpired() {
 	if isMap {
 		all := d.cells
 		d.noCells()
-		for key, c := range all {
+		for c := range all.all() {
 			if !ttl.Expired(c.timeMs) {
-				e.setCell(key, c.value, c.timeMs)
+				e.setCell(*c)
 			}
 		}
 	} else if live, err := statevalue.LiveList(nil, d.value, ttl); err == nil {

@@ -1,0 +1,50 @@
+package workingcopy
+
+import "github.com/holdfast-io/holdfast/internal/statevalue"
+
+// A store that started empty, and has evicted no value, has every key that its host has. A new key then needs no Get.
+
+// probedKeys is the number of keys that the host must report as absent before the store stops asking.
+const probedKeys = 4096
+
+// hasAllKeys reports whether a key that the store lacks is known to have no value.
+func (s *Store) hasAllKeys() bool { return s.startedEmpty && s.answers >= probedKeys }
+
+// noteAnswer takes the host's answer for an entry. A value can only stem from this attempt if the entry was changed before it was read.
+func (e Entry) noteAnswer(found bool) {
+	s := e.table.store
+	if s.answers < probedKeys && found && e.seq == 0 {
+		s.startedEmpty = false
+	}
+	s.answers++
+}
+
+// vacant reports whether the entry is known to have no value, not even an expired one.
+func (e Entry) vacant() bool {
+	d := e.detail()
+	switch {
+	case d == nil:
+		return !e.found
+	case !d.known || e.table.rules.State.TTLMs > 0:
+		return false
+	case e.table.rules.State.Kind == statevalue.Map:
+		return d.cells.len() == 0
+	}
+	return !e.found
+}
+
+// evictVacant drops all clean entries without a value, such as those of closed windows. It reports whether that has freed enough memory to
+// keep all other entries.
+func (s *Store) evictVacant() bool {
+	for _, t := range s.tables {
+		for n := range uint32(t.lines.made) {
+			if l := t.lines.at(n); l.live && s.clean(l) && (Entry{l, t}).vacant() {
+				t.remove(n)
+			}
+		}
+	}
+	if s.bytes > s.maxBytes-s.maxBytes/8 {
+		s.startedEmpty = false // another pass over all lines would come too soon
+	}
+	return s.startedEmpty
+}
