@@ -50,7 +50,7 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	case h.NodeID == n.ID():
 		return nil, fmt.Errorf("%w: that is this agent's own address", ErrWrongNode)
 	case h.ClusterID == "":
-		return nil, fmt.Errorf("%w: %s answers there and belongs to no cluster yet", ErrNotMember, h.Name)
+		return nil, fmt.Errorf("%w: the node at that address is %s, which belongs to no cluster yet", ErrNotMember, h.Name)
 	case own != "" && own != h.ClusterID:
 		return nil, fmt.Errorf("%w: %s answers there and belongs to cluster %s, but the data directory %s belongs to cluster %s: an agent needs an empty data directory to change its cluster",
 			ErrWrongCluster, h.Name, h.ClusterID, n.dir.path, own)

@@ -22,7 +22,7 @@ func (n *Node) OpenSnapshot(ctx context.Context) (file io.ReadCloser, size int64
 	case err == nil:
 		meta, file, err := taken.Open()
 		if err != nil {
-			return nil, 0, fmt.Errorf("raftstore: open the snapshot taken: %w", err)
+			return nil, 0, fmt.Errorf("raftstore: open the new snapshot: %w", err)
 		}
 		return file, meta.Size, nil
 	case errors.Is(err, raft.ErrNothingNewToSnapshot):

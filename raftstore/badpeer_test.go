@@ -230,7 +230,7 @@ func resum(frame []byte) string {
 // that finds it out ends with.
 func TestBootstrap_ContradictionsAreTold(t *testing.T) {
 	const (
-		lists = "; give all of them the same initial-cluster and start those that differ again"
+		lists = "; give all of them the same initial-cluster and restart those that differ"
 		names = "; each node needs the name and the address that initial-cluster gives it"
 	)
 	for _, c := range []struct {

@@ -161,11 +161,11 @@ func (f *formation) check(m InitialMember, h hello) ([]initialRecord, error) {
 			return h.Initial, nil
 		}
 		return nil, fmt.Errorf("%w: %s at %s already belongs to cluster %s, which does not know this node's id %s. "+
-			"A node with a new or emptied data directory is a new member: remove the old one if there is one, start this node to join, and add it",
+			"A node with a new or emptied data directory is a new member: remove the old member if it exists, start this node with --join, and add it",
 			ErrNotMember, m.Name, m.Address, h.ClusterID, own)
 	}
 	if h.List != f.self.list {
-		return nil, fmt.Errorf("%w: %s at %s was started with [%s], %s (this node) with [%s]; give all of them the same initial-cluster and start those that differ again",
+		return nil, fmt.Errorf("%w: %s at %s was started with [%s], but %s (this node) with [%s]; give all of them the same initial-cluster and restart those that differ",
 			ErrInitialClusterMismatch, h.Name, m.Address, h.List, f.self.name, f.self.list)
 	}
 	if h.Name != m.Name || h.NodeID == own {

@@ -30,7 +30,7 @@ func (n *Node) checkForeign(ctx context.Context) error {
 		case "":
 		default:
 			foreign = fmt.Errorf("%w: the data directory %s belongs to cluster %s, but %s at %s, which is in initial-cluster, belongs to cluster %s: "+
-				"give this node its own directory; to make it a member of that cluster, start it with --join on an empty one and add it",
+				"give this node its own directory; to make it a member of that cluster, start it with --join on an empty directory, and add it",
 				ErrWrongCluster, n.dir.path, rec.ClusterID, m.Name, m.Address, m.clusterID)
 		}
 	}

@@ -226,7 +226,7 @@ func (c Config) validateInitialCluster() []error {
 			errs = append(errs, fmt.Errorf("InitialCluster member %q at %q: name and address must be set, short and free of '=', ',', '@' and spaces", m.Name, m.Address))
 		}
 		if names[m.Name] || addresses[m.Address] {
-			errs = append(errs, fmt.Errorf("InitialCluster member %q at %q is there twice", m.Name, m.Address))
+			errs = append(errs, fmt.Errorf("InitialCluster member %q at %q appears twice", m.Name, m.Address))
 		}
 		names[m.Name], addresses[m.Address] = true, true
 	}

@@ -164,7 +164,7 @@ func (d *dataDir) loadIdentity() (identityRecord, error) {
 func (d *dataDir) newIdentity() (identityRecord, error) {
 	// A log without its identity must not get a new one: it would vote twice.
 	if _, err := os.Stat(d.file(storeFile)); err == nil {
-		return identityRecord{}, damaged(fmt.Errorf("%s is there but %s is missing", d.file(storeFile), identityFile))
+		return identityRecord{}, damaged(fmt.Errorf("%s exists, but %s is missing", d.file(storeFile), identityFile))
 	}
 	id := make([]byte, 16)
 	if _, err := rand.Read(id); err != nil {

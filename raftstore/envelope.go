@@ -53,7 +53,7 @@ func decodeEnvelope(data []byte) (cmdType uint32, payload []byte, err error) {
 		return 0, nil, fmt.Errorf("%w: format version %d, this build knows %d", ErrBadCommand, data[0], envelopeVersion)
 	}
 	if got, want := envelopeSum(data), binary.BigEndian.Uint32(data[5:9]); got != want {
-		return 0, nil, fmt.Errorf("%w: checksum is %08x, the entry says %08x", ErrBadCommand, got, want)
+		return 0, nil, fmt.Errorf("%w: the checksum is %08x, but the entry says %08x", ErrBadCommand, got, want)
 	}
 	cmdType = binary.BigEndian.Uint32(data[1:5])
 	if cmdType == 0 || len(data)-envelopeHeader > MaxRarePayload {

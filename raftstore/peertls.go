@@ -50,7 +50,7 @@ func checkOwn(files tlsfiles.Files, m *tlsfiles.Material, name string) error {
 		return err
 	}
 	if m.Cert.Leaf.VerifyHostname(name+nodeDomain) != nil {
-		return files.Cert.Errorf("the certificate has the DNS names [%s] and not %s, so it does not belong to the node %s", strings.Join(m.Cert.Leaf.DNSNames, ", "), name+nodeDomain, name)
+		return files.Cert.Errorf("the certificate has the DNS names [%s] instead of %s, so it does not belong to the node %s", strings.Join(m.Cert.Leaf.DNSNames, ", "), name+nodeDomain, name)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func mustBeEmpty(path string) error {
 	}
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == lostFound })
 	if len(entries) > 0 {
-		return fmt.Errorf("%w: %s holds %s: give a new directory; a snapshot never replaces what is there", ErrDirNotEmpty, path, entries[0].Name())
+		return fmt.Errorf("%w: %s holds %s: give a new directory; a restore never overwrites existing data", ErrDirNotEmpty, path, entries[0].Name())
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func readSnapshotMeta(path string) (crc []byte, err error) {
 		return nil, fmt.Errorf("%w: %w", ErrBadSnapshot, err)
 	}
 	if meta.Version < raft.SnapshotVersionMin || meta.Version > raft.SnapshotVersionMax {
-		return nil, fmt.Errorf("%w: version %d of the file, this build reads up to %d", ErrBadSnapshot, meta.Version, raft.SnapshotVersionMax)
+		return nil, fmt.Errorf("%w: the file has version %d, but this build reads up to %d", ErrBadSnapshot, meta.Version, raft.SnapshotVersionMax)
 	}
 	return meta.CRC, nil
 }

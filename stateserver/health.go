@@ -90,12 +90,12 @@ func (s *Server) Ready() error {
 		member = member || m.ID == id
 	}
 	if !member {
-		return fmt.Errorf("this node, %s, belongs to no cluster: it waits to be added, or was removed", id)
+		return fmt.Errorf("this node (%s) belongs to no cluster: it waits to be added, or was removed", id)
 	}
 	leader := s.node.LeaderID()
 	if leader == "" {
 		since, _ := s.silence()
-		return fmt.Errorf("this node has known no leader for %s; a majority of the nodes must be up and reach each other", since.Round(time.Millisecond))
+		return fmt.Errorf("this node has had no leader for %s; a majority of the nodes must be up and reach each other", since.Round(time.Millisecond))
 	}
 	if leader == id {
 		if !s.lead.Leads() {

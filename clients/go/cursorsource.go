@@ -48,7 +48,7 @@ func FromCursorSource[T any](env *StreamExecutionEnvironment, uid string, src Cu
 		env.job.Problem(fmt.Errorf("the values of source %q cannot be encoded: %w", uid, err))
 	}
 	if src.Read == nil {
-		env.job.Problem(fmt.Errorf("source %q needs a function Read", uid))
+		env.job.Problem(fmt.Errorf("source %q needs a Read function", uid))
 	}
 	p := &pages[T]{CursorSource: src}
 	p.codecs.New = func() any { c, _ := edgecodec.New[T](); return &c }

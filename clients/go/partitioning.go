@@ -74,7 +74,7 @@ func Broadcast[T any](s *DataStream[T]) *DataStream[T] {
 // subtasks-1. Unlike [KeyBy], it does not make keyed state available.
 func PartitionCustom[K, T any](s *DataStream[T], partitioner func(key K, subtasks int) int, selector func(T) K) *DataStream[T] {
 	if partitioner == nil || selector == nil {
-		s.stream.Graph.Problem(errors.New("PartitionCustom needs a partitioner and a function for the key"))
+		s.stream.Graph.Problem(errors.New("PartitionCustom needs a partitioner and a key function"))
 	}
 	partition := func(v T, subtasks int) int { return partitioner(selector(v), subtasks) }
 	return &DataStream[T]{chain.Partitioned(s.stream, holdfastv1.Partitioning_PARTITIONING_REBALANCE, partition)}

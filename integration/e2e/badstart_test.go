@@ -180,15 +180,15 @@ func TestBadStart_Surroundings(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	mnt := t.TempDir()
 	for _, b := range []badStart{
-		{name: "port in use", start: start{args: []string{"--listen", port}}, code: 1, want: "holdfastd: listen: " + port + " is in use by another process: stop that, or set listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
-		{name: "peer port in use", start: start{args: []string{"--peer-listen", port}}, code: 1, want: "holdfastd: peer-listen: " + port + " is in use by another process: stop that, or set peer-listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
+		{name: "port in use", start: start{args: []string{"--listen", port}}, code: 1, want: "holdfastd: listen: " + port + " is in use by another process: stop that process, or set listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
+		{name: "peer port in use", start: start{args: []string{"--peer-listen", port}}, code: 1, want: "holdfastd: peer-listen: " + port + " is in use by another process: stop that process, or set peer-listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
 		{name: "directory in use", start: start{args: []string{"--data-dir", dir}}, code: 1, want: "holdfastd: raftstore: data directory is in use by another process: " + dir + ": stop it, or give another directory"},
 		{name: "directory of another cluster", start: start{args: []string{"--data-dir", foreignDir, "--name", "n1", list}}, code: 1,
 			want: "holdfastd: raftstore: belongs to another cluster: the data directory " + foreignDir + " belongs to cluster #, but n2 at " + foreign.PeerAddress + ", which is in initial-cluster, belongs to cluster #: " +
-				"give this node its own directory; to make it a member of that cluster, start it with --join on an empty one and add it"},
+				"give this node its own directory; to make it a member of that cluster, start it with --join on an empty directory, and add it"},
 		{name: "a new directory for a cluster that exists", start: start{args: []string{"--name", "n2", "--initial-cluster=n1=" + foreign.PeerAddress + ",n2=127.0.0.1:1"}}, code: 1,
 			want: "holdfastd: raftstore: node is not a member of the cluster: n1 at " + foreign.PeerAddress + " already belongs to cluster #, which does not know this node's id #. " +
-				"A node with a new or emptied data directory is a new member: remove the old one if there is one, start this node to join, and add it"},
+				"A node with a new or emptied data directory is a new member: remove the old member if it exists, start this node with --join, and add it"},
 		{name: "a file", start: start{args: []string{"--data-dir", file}}, code: 1, want: "holdfastd: raftstore: data directory format is not supported: " + file + " is a file, not a directory: give another path"},
 		{name: "read-only", root: true, start: start{args: []string{"--data-dir", mnt}, mount: "mount --bind " + mnt + " " + mnt + "; mount -o remount,ro,bind " + mnt}, code: 1,
 			want: "holdfastd: raftstore: open lock file: open " + mnt + "/LOCK: read-only file system: mount the disk of the data directory for writing and start the node again"},

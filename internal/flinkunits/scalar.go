@@ -35,7 +35,7 @@ func ParseUint(text string, bits int) (uint64, error) {
 func ParseInt(text string, bits int) (int64, error) {
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, bits)
 	if errors.Is(err, strconv.ErrRange) {
-		return 0, fmt.Errorf("%.100s does not fit %d bits", text, bits)
+		return 0, fmt.Errorf("%.100s does not fit into %d bits", text, bits)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%.100q is not a whole number", text)

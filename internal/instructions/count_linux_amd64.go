@@ -204,7 +204,7 @@ func (c child) runToMark() (int, error) {
 		case err != nil:
 			return 0, err
 		case !status.Stopped() && tid == c.pid:
-			return 0, errors.New("the child ended without marking as many batches as are counted")
+			return 0, errors.New("the child process exited before it had marked the expected number of batches")
 		case !status.Stopped():
 			continue
 		}

@@ -188,7 +188,7 @@ func compare(t *testing.T, c Cost) {
 		t.Fatalf("%s has no limits for this test: `make instructions` writes them", limitsFile)
 	}
 	for _, what := range c.over(limit) {
-		t.Errorf("%s; if that is what the change costs, `make instructions` writes new limits", what)
+		t.Errorf("%s; if this cost is acceptable, `make instructions` writes new limits", what)
 	}
 }
 

@@ -41,7 +41,7 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if confined && strings.HasSuffix(name, ".location") {
 			return nil, fmt.Errorf("%s names a file, and nodes do not read a program's files; write the PEM itself into ssl.ca.pem, ssl.certificate.pem or ssl.key.pem, "+
-				"or set that property to ${file:PATH} with a file below their sink.secrets.directory", name)
+				"or set that property to ${file:PATH} with a file below the nodes' sink.secrets.directory", name)
 		}
 	}
 	if err := t.Parse(given); err != nil {

@@ -56,7 +56,7 @@ func CheckList(list []byte, timed bool, size int) (n int, err error) {
 			return 0, fmt.Errorf("element %d: %w", n, err)
 		}
 		if size > 0 && len(e.Value) != size {
-			return 0, fmt.Errorf("element %d has %d bytes, its type has %d: %w", n, len(e.Value), size, ErrSize)
+			return 0, fmt.Errorf("element %d has %d bytes, but its type has %d: %w", n, len(e.Value), size, ErrSize)
 		}
 	}
 	return n, nil
@@ -92,7 +92,7 @@ func chunk(b []byte) (value, rest []byte, err error) {
 	n := binary.LittleEndian.Uint32(b)
 	b = b[lengthBytes:]
 	if uint64(n) > uint64(len(b)) {
-		return nil, nil, fmt.Errorf("%w: a length of %d with %d bytes left", ErrMalformed, n, len(b))
+		return nil, nil, fmt.Errorf("%w: a length field says %d bytes, but only %d remain", ErrMalformed, n, len(b))
 	}
 	return b[:n:n], b[n:], nil
 }

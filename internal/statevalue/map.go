@@ -54,7 +54,7 @@ func CheckMap(m []byte, timed bool, size int) (n int, err error) {
 			return 0, fmt.Errorf("entry %d: %w: its key does not sort after the previous key", n, ErrMalformed)
 		}
 		if size > 0 && len(e.Value) != size {
-			return 0, fmt.Errorf("entry %d has a value of %d bytes, its type has %d: %w", n, len(e.Value), size, ErrSize)
+			return 0, fmt.Errorf("entry %d has a value of %d bytes, but its type has %d: %w", n, len(e.Value), size, ErrSize)
 		}
 		last = e.Key
 	}

@@ -214,7 +214,7 @@ func (s *Services) transfer(ctx context.Context, target string) error {
 			return fmt.Errorf("%w any more", raftstore.ErrNotLeader)
 		}
 		if err := s.node.AwaitLeader(ctx, attempt); err != nil {
-			return fmt.Errorf("%w: the new leader to be known here: %w", raftstore.ErrTimeout, err)
+			return fmt.Errorf("%w: this node to learn of the new leader: %w", raftstore.ErrTimeout, err)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (r *Registry) add(name string, put func()) error {
 	case !nameRE.MatchString(name):
 		return fmt.Errorf("register state backend %q: a name must be a lower-case letter followed by up to 31 lower-case letters, digits, - and _", name)
 	case name == Memory || name == "jobmanager":
-		return fmt.Errorf("register state backend %q: the name is the built-in one; choose another", name)
+		return fmt.Errorf("register state backend %q: the name belongs to the built-in backend; choose another", name)
 	case isFactory || isAlias:
 		return fmt.Errorf("register state backend %q: the name is taken; choose another", name)
 	}

@@ -65,7 +65,7 @@ const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; 
 // New makes a console.
 func New(cfg Config) (*Console, error) {
 	if cfg.Conn == nil || cfg.Guard == nil {
-		return nil, errors.New("the console needs a connection to its node, and its guard")
+		return nil, errors.New("the console needs a connection to its node, and an access guard")
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	c := &Console{

@@ -206,7 +206,7 @@ func agentName() (string, error) {
 	}
 	host, err := os.Hostname()
 	if err != nil {
-		return "", fmt.Errorf("this host has no name, set --name: %w", err)
+		return "", fmt.Errorf("the machine's host name cannot be read, so set --name: %w", err)
 	}
 	name, _, _ := strings.Cut(host, ".")
 	return name, nil

@@ -228,7 +228,7 @@ func (c Config) versions() coordinator.Versions {
 // explain adds the relevant configuration keys to an error from starting the node.
 func (c Config) explain(err error) error {
 	if errors.Is(err, raftstore.ErrClusterVersion) && c.versions() != coordinator.Supported() {
-		return fmt.Errorf("max-cluster-version is %d, remove it if the build supports more: %w", c.MaxClusterVersion, err)
+		return fmt.Errorf("max-cluster-version is set to %d, which may be too low for this cluster: %w", c.MaxClusterVersion, err)
 	}
 	return err
 }

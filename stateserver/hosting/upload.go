@@ -182,7 +182,7 @@ func checkParts(handles []*holdfastv1.StateHandle) error {
 	if len(coordinator.BackendParts(handles)) == len(handles) {
 		return nil
 	}
-	return fmt.Errorf("the state backend wrote a part with the format %q or %q, which are reserved; it must use another name", coordinator.OperatorStateFormat, coordinator.InFlightFormat)
+	return fmt.Errorf("the state backend used one of the reserved formats %q and %q for a snapshot part; it must use another name", coordinator.OperatorStateFormat, coordinator.InFlightFormat)
 }
 
 // shares reports whether some of the handles are files of an older checkpoint.

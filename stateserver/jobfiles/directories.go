@@ -47,7 +47,7 @@ func (s *Directories) Open(ctx context.Context, url string) (storage.Storage, er
 // Get returns the shared, open storage for a directory URL.
 func (s *Directories) Get(ctx context.Context, url string) (storage.Storage, error) {
 	if s.Registry == nil {
-		return nil, fmt.Errorf("%w: this node has no checkpoint storage configured, and the job has %s", storage.ErrRefused, url)
+		return nil, fmt.Errorf("%w: this node has no checkpoint storage configured, but the job's checkpoints are in %s", storage.ErrRefused, url)
 	}
 	s.mu.Lock()
 	o := s.opened[url]

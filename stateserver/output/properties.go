@@ -44,10 +44,10 @@ func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err er
 	}
 	problems := append([]error{err}, connector.CheckVariables(k.Properties)...)
 	if k.Properties[partitionerProperty] != "" && !feature.SinkPartitioners.EnabledAt(version) {
-		problems = append(problems, fmt.Errorf("partitioner needs cluster version %d with exactly-once output, but the cluster is at version %d until all of its nodes are upgraded", feature.SinkPartitioners, version))
+		problems = append(problems, fmt.Errorf("the property partitioner needs cluster version %d in an exactly-once sink, but the cluster is at version %d until all of its nodes are upgraded", feature.SinkPartitioners, version))
 	}
 	if (coordinator.Gathered(k) || k.Properties["format"] != "" || len(connector.WithoutPolicy(k.Properties)) < len(k.Properties)) && !feature.Connectors.EnabledAt(version) {
-		problems = append(problems, fmt.Errorf("sinks of rows and of programs need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.Connectors, version))
+		problems = append(problems, fmt.Errorf("sinks other than Kafka need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.Connectors, version))
 	}
 	if len(without) > 0 {
 		k.Properties = maps.Clone(k.Properties)

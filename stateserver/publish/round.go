@@ -120,7 +120,7 @@ func (p *publisher) confirm(ctx context.Context, f Found) (Sequence, error) {
 	s, ok, err := p.sink.Confirmed(ctx)
 	switch {
 	case err != nil:
-		return s, fmt.Errorf("ask the leader what is to be published: %w", err)
+		return s, fmt.Errorf("ask the leader which output to publish: %w", err)
 	case !ok:
 		return s, errOver
 	}

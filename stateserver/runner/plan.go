@@ -135,7 +135,7 @@ func checkPlan(plan *simplev1.Plan) error {
 	case len(plan.GetEnvironment()) > maxVariables || len(plan.GetSettings()) > maxVariables:
 		return fmt.Errorf("it has more than %d variables or settings", maxVariables)
 	case len(plan.GetRelease()) > maxName || len(plan.GetClient()) > maxName:
-		return fmt.Errorf("the names of its release and its client may have at most %d bytes each", maxName)
+		return fmt.Errorf("its release name and its client name may have at most %d bytes each", maxName)
 	case plan.GetAttach() && plan.GetSubmitted() != nil:
 		return errors.New("it sets both attach and submitted, but may set only one")
 	}
@@ -235,7 +235,7 @@ func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 func (b *planner) noteUses(i int, s *simplev1.Step, step rounds.Step) error {
 	for _, in := range s.GetInputs() {
 		if int(in.GetStep()) >= i || in.GetOutput() >= maxOutputs {
-			return fmt.Errorf("it takes output %d of step %d, but an input must be an output below %d of an earlier step", in.GetOutput(), in.GetStep(), maxOutputs)
+			return fmt.Errorf("its input is output %d of step %d, but the output number must be less than %d, and the step must be an earlier one", in.GetOutput(), in.GetStep(), maxOutputs)
 		}
 		uses := b.uses[in.GetStep()]
 		u := cmp.Or(uses[in.GetOutput()], &use{})
@@ -376,7 +376,7 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 			return nil, fmt.Errorf("the key type is %.40q, but must be one of %s", keyType(in), strings.Join(slices.Sorted(maps.Keys(keyBytes)), ", "))
 		}
 		if !hasKeys(from) {
-			return nil, fmt.Errorf("it takes step %d by key, but that step's records have no keys; add a function in between that sets them", in.GetStep())
+			return nil, fmt.Errorf("it takes step %d by key, but that step's records have no keys; insert a function that sets the keys", in.GetStep())
 		}
 		return s, nil
 	case simplev1.Partitioning_PARTITIONING_REBALANCE:

@@ -65,9 +65,9 @@ func (b *planner) attach(i int, s *simplev1.Step, step rounds.Step) error {
 	f := s.GetFunction()
 	switch {
 	case f == nil || len(s.GetInputs()) > 0:
-		return errors.New("in a plan with attach, each step must be a function without inputs")
+		return errors.New("if a plan sets the field attach, each step must be a function without inputs")
 	case len(f.GetOperatorStates()) > 0 || f.GetSnapshots() || f.GetSink() || f.GetAssignsTimestamps():
-		return errors.New("a function for another program's job cannot have operator state, be a sink, or assign timestamps")
+		return errors.New("a function that is attached to another program's job cannot have operator state, be a sink, or assign timestamps")
 	}
 	fn, err := b.declare(i, f, map[uint32]*use{0: {}}, false)
 	if err == nil {
@@ -114,7 +114,7 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 		in, _ = arguments[0].(*stream)
 	}
 	if in == nil || !b.plan.GetWithdrawals() {
-		return nil, errors.New("a final step must have one argument without keys, in a plan with withdrawals")
+		return nil, errors.New("a final step must have one argument without keys, and its plan must enable withdrawals")
 	}
 	var d durations
 	b.env.NeedsWithdrawals = true
@@ -152,7 +152,7 @@ func (b *planner) window(i int, step rounds.Step, w *simplev1.Window, arguments 
 	case aggregate > simplev1.Aggregate_AGGREGATE_COUNT && typ != "int64" && typ != "float64":
 		return nil, fmt.Errorf("%s needs the type int64 or float64, got %.40q", aggregate, typ)
 	case w.Fold != nil && (aggregate != simplev1.Aggregate_AGGREGATE_UNSPECIFIED || w.GetAssigner().GetCount() > 0):
-		return nil, errors.New("a window with a fold cannot be a count window or have an aggregate")
+		return nil, errors.New("a window with a fold cannot be a count window, and cannot have an aggregate")
 	}
 	b.keepProvisionalValues(b.plan.GetSteps()[i], in[0])
 	var d durations
@@ -184,7 +184,7 @@ func (b *planner) accumulators(i int, w *simplev1.Window, windows window.Assigne
 	}
 	switch slide = cmp.Or(slide, size); {
 	case w.Fold != nil || w.GetAggregate() != simplev1.Aggregate_AGGREGATE_UNSPECIFIED || a.GetGapMs() > 0 || a.GetMonths() > 0:
-		return nil, errors.New("a window with an accumulator_type cannot be a session, or have months, a fold or an aggregate")
+		return nil, errors.New("a window with an accumulator_type cannot be a session window or a calendar window. It cannot have a fold or an aggregate either")
 	case slide > size || size > maxAccumulators*slide:
 		return nil, fmt.Errorf("a window with an accumulator_type must be 1 to %d times as long as its slide, got the size %d and the slide %d", maxAccumulators, size, slide)
 	}

@@ -45,7 +45,7 @@ func (b *planner) runSubmitted(ctx context.Context) error {
 func (b *planner) checkAssigner(i int, s *simplev1.Step) error {
 	if in := s.GetInputs(); len(in) != 1 || int(in[0].GetStep()) >= i || b.plan.GetSteps()[in[0].GetStep()].GetFunction() != nil ||
 		!proto.Equal(s.GetFunction(), &simplev1.Function{AssignsTimestamps: true}) {
-		return errors.New("in a plan with submitted, a function must set only assigns_timestamps, and have an earlier source as its only input")
+		return errors.New("if a plan sets the field submitted, each function must set only assigns_timestamps, and its only input must be an earlier source")
 	}
 	return nil
 }

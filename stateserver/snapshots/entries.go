@@ -153,7 +153,7 @@ func (m *merged) canonical(g segment) (backend.Entries, error) {
 	}
 	i, ok := f.State(g.wanted.StateName)
 	if uid := f.Header().GetOperatorUid(); uid != g.wanted.OperatorUID || !ok && len(g.of.Files) == 1 {
-		return nil, errors.Join(fmt.Errorf("%w: %s has operator %q, but not the state %q of operator %q",
+		return nil, errors.Join(fmt.Errorf("%w: %s contains operator %q, but lacks the state %q of operator %q",
 			backend.ErrDamaged, m.r.name(h), uid, g.wanted.StateName, g.wanted.OperatorUID), f.Close())
 	}
 	if !ok {

@@ -132,7 +132,7 @@ func openUnit(ctx context.Context, dir storage.Storage, u *holdfastv1.OutputUnit
 		return io.NopCloser(bytes.NewReader(h.Inline)), nil
 	}
 	if dir == nil {
-		return nil, fmt.Errorf("%w: the output of checkpoint %d is in the file %s of a job without a directory", storage.ErrCorrupt, u.CheckpointId, h.File.Path)
+		return nil, fmt.Errorf("%w: the output of checkpoint %d is in the file %s but the job has no checkpoint directory", storage.ErrCorrupt, u.CheckpointId, h.File.Path)
 	}
 	return storage.Open(ctx, storage.WithRetry(dir, storage.DefaultRetry), h)
 }

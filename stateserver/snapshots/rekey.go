@@ -12,7 +12,7 @@ import (
 )
 
 // ErrKeySpread means that a co-partitioned job had the same key in two partitions, so that its state has two values for that key.
-var ErrKeySpread = errors.New("the snapshot has two values of one key")
+var ErrKeySpread = errors.New("the snapshot has two values for one key")
 
 // EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted as its job declares them. If the
 // snapshot is partitioned by source partition and the subtask by key hash, the entries are sorted again, in the given scratch

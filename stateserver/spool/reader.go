@@ -81,7 +81,7 @@ func (r *Reader) fill(size int) error {
 // short returns the error for a truncated frame, or the error of the underlying reader.
 func (r *Reader) short(got int, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it ends %d bytes into the frame at byte %d", ErrDamaged, got, r.offset)
+		return fmt.Errorf("%w: the data ends after %d bytes of the frame that starts at byte %d", ErrDamaged, got, r.offset)
 	}
 	return err
 }

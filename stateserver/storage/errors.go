@@ -26,7 +26,7 @@ var (
 	// ErrUnknownScheme means that the node does not have the scheme.
 	ErrUnknownScheme = errors.New("unknown scheme")
 	// ErrNoFiles means that the storage is jobmanager, which holds no files.
-	ErrNoFiles = errors.New("storage takes no files")
+	ErrNoFiles = errors.New("this checkpoint storage cannot hold files")
 	// ErrRejected means that the server refuses an option in the node's settings.
 	ErrRejected = errors.New("rejected")
 	// ErrTooLarge means that the content exceeds the jobmanager storage's limit for one handle.

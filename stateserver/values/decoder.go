@@ -144,7 +144,7 @@ func (d *Decoder) Decode(raw []byte) (any, Updated, error) {
 	case holdsValues(d.Value):
 		rows, err = d.keptValues(raw)
 	case d.Value.GetName() == formerWindows && d.Value.GetType() == Bytes:
-		err = errors.New("an earlier release of the Python client wrote these windows in a form of its own")
+		err = errors.New("an earlier release of the Python client wrote these windows in a format that cannot be shown")
 	default:
 		return DecodeState(d.Value, raw)
 	}

@@ -65,7 +65,7 @@ var builtIn = []struct {
 	{asOf, "right-values", keptAt(1000, `[]`), "valid from: 00:00:01Z, row: null"},
 	{asOf + `wrapped_states: "rows of the simple mode"`, "right-values", keptAt(1000, `[{"Key":null,"Value":"Z29sZA=="}]`), `valid from: 00:00:01Z, row: "gold"`},
 	{minutes, "windows-int64", []byte{1, 2}, "0102 the stored windows are damaged, or were made by another function"},
-	{minutes, "windows", []byte{0x93}, "93 an earlier release of the Python client wrote these windows in a form of its own"},
+	{minutes, "windows", []byte{0x93}, "93 an earlier release of the Python client wrote these windows in a format that cannot be shown"},
 }
 
 func decoderOf(t *testing.T, definition, states string) *Decoder {

@@ -56,7 +56,7 @@ class AsyncMap(MapFunction):
             if not call.cancelled():  # the function's own timeout
                 raise
         last = f"; its last try failed with {failures[-1]!r}" if failures else ""
-        raise TimeoutError(f"the call has taken more than its timeout of {self._timeout} ms{last}")
+        raise TimeoutError(f"the call took longer than its timeout of {self._timeout} ms{last}")
 
     async def _with_retries(self, value: Any, failures: list[BaseException]) -> Any:
         for tries in range(self._retries):

@@ -116,7 +116,7 @@ class DataStream:
             (given, *others), what = source.inputs, source.name.partition(":")[0]
             if others or given.partitioning != job.PARTITIONING_FORWARD or given.tag or what not in ("Map", "Filter"):
                 raise JobProgramError(
-                    "assign_timestamps_and_watermarks must follow a source, with only map and filter between"
+                    "assign_timestamps_and_watermarks must follow a source, with only map and filter in between"
                 )
             source = given.node
         if source.watermarks is not None:
@@ -277,7 +277,7 @@ class DataStream:
         """Sends each value to the subtask that the partitioner returns for its key and the number of subtasks, counted from 0.
         Unlike `key_by`, it does not allow keyed state downstream."""
         if not callable(partitioner) or not callable(key_selector):
-            raise JobProgramError("partition_custom needs a partitioner and a function for the key")
+            raise JobProgramError("partition_custom needs a partitioner and a key function")
         return self._partitioned(job.PARTITIONING_REBALANCE, lambda value, count: partitioner(key_selector(value), count))
 
     def _partitioned(self, partitioning: Any, partitioner: Callable[[Any, int], int] | None = None) -> DataStream:
@@ -513,7 +513,7 @@ class KeyedStream(DataStream):
 
     def _with_other(self, other: KeyedStream) -> tuple[Callable[[Any, str], DataStream], tuple[Any, Any]]:
         if not isinstance(other, KeyedStream):
-            raise JobProgramError(f"streams are joined by their keys: use key_by on the other one too, which is {other!r}")
+            raise JobProgramError(f"streams are joined by their keys: use key_by on the other one too; got {other!r}")
         return ConnectedStreams(self._env, self, other).process, (self._type(), other._type())
 
 

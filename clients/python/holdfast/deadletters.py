@@ -51,7 +51,7 @@ class Again:
                 return [first, *(record for record in self._consumer.consume(AGAIN_RECORDS, 0) if record.error() is None)]
             if error.code() in (*OUT_OF_RANGE, KafkaError._PARTITION_EOF):
                 return []
-        raise Failure(f"{place} could not be read again for its dead letter in {AGAIN_WITHIN:.0f} s")
+        raise Failure(f"{place} could not be read again for its dead letter within {AGAIN_WITHIN:.0f} s")
 
     def close(self) -> None:
         if self._consumer is not None:

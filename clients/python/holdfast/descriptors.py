@@ -159,7 +159,7 @@ class ReducingStateDescriptor(StateDescriptor):
 
     def open(self, table: Table, copy: WorkingCopy) -> Any:
         if self.reduce is None:
-            raise JobProgramError(f"state {self.name!r} needs a function: reduce=")
+            raise JobProgramError(f"state {self.name!r} needs a function: pass it as reduce=")
         reduce = getattr(self.reduce, "reduce", self.reduce)
         check_call(f"state {self.name!r}: reduce=", reduce, "a", "b")
         return ReducingState(HeldValueState(table, copy, self.ttl), reduce)
@@ -174,6 +174,6 @@ class AggregatingStateDescriptor(StateDescriptor):
 
     def open(self, table: Table, copy: WorkingCopy) -> Any:
         if self.aggregate is None:
-            raise JobProgramError(f"state {self.name!r} needs a function: aggregate=")
+            raise JobProgramError(f"state {self.name!r} needs a function: pass it as aggregate=")
         check_call(f"state {self.name!r}: create_accumulator of aggregate=", self.aggregate.create_accumulator)
         return AggregatingState(HeldValueState(table, copy, self.ttl), self.aggregate)

@@ -267,7 +267,7 @@ class EdgeStage(Stage):
         count = self._edge.parallelism
         target = self._partitioner(value, count)  # type: ignore[misc]
         if not 0 <= target < count:
-            raise ValueError(f"the partitioner returned {target}, but there are {count} subtasks, counted from 0")
+            raise ValueError(f"the partitioner returned {target}, but there are only {count} subtasks, numbered from 0")
         return target
 
 

@@ -200,7 +200,7 @@ class ExactJson:
                     what = f"it has a {part.name}, which the declared type does not name"
                     today = next((name[1:] for name in self._makers if name.endswith(f".{part.name}")), "")
                     renamed = {today: part.name} if today else ""
-                    raise Unkept(f"{what}; if that was renamed, say renamed={renamed}") from None
+                    raise Unkept(f"{what}; if it was renamed, pass renamed={renamed}") from None
         return value
 
     def raw(self, value: Any) -> Any:

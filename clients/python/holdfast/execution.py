@@ -218,7 +218,7 @@ class Execution:
             self._report_silence(address, details.message)
             if tries % len(known) == 0:
                 time.sleep(min(MIN_BACKOFF * 2 ** min(tries // len(known), 5), MAX_BACKOFF))
-        raise StoppedError("stopped before a node answered")
+        raise StoppedError("the program was stopped before a node answered")
 
     def _sleep(self, seconds: float) -> None:
         """Sleeps, but returns early if the program is stopped."""
@@ -242,7 +242,7 @@ class Execution:
         while not answered.wait(POLL):
             if self._stops():
                 call.cancel()
-                raise StoppedError("stopped before a node answered")
+                raise StoppedError("the program was stopped before a node answered")
             if time.monotonic() - began > SILENCE:
                 self._report_silence(address, "the connection is open, and no answer has come yet")
         return call.result()

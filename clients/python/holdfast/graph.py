@@ -195,7 +195,7 @@ class Node:
             operator.open(function)
             getattr(function, "close", lambda: None)()
             if isinstance(function, AsyncMap) and (operator.states or operator.operator_states):
-                raise JobProgramError(f"the calls of operator {self.uid!r} run at the same time, so it cannot have state")
+                raise JobProgramError(f"the calls of operator {self.uid!r} run concurrently, so it cannot have state")
             spec.states.extend(operator.states)
             for state in spec.states:
                 state.only_if_restored |= strict_time and state.name == WAITING

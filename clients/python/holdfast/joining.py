@@ -36,7 +36,7 @@ class Join:
         row = row_in(update, self.table_key, self.types[1])
         if self.types[1] is None and (hasattr(row, "_fields") or hasattr(row, "__dataclass_fields__")):
             kind = type(row).__name__
-            raise StateError(f"a {kind} is kept only if its type is known: write join_table(..., row_type={kind})")
+            raise StateError(f"a {kind} can be stored only with a known type: write join_table(..., row_type={kind})")
         return row
 
     def results(self, left: Any, right: Any) -> Iterable[Any]:

@@ -27,7 +27,7 @@ def join_of(function: Any, how: str, types: tuple[Any, Any], late: OutputTag | N
     if not callable(function):
         raise JobProgramError(f"a join needs a function of two values, not {function!r}")
     if is_async(function):
-        raise JobProgramError("the function of a join cannot be a coroutine function: use one after it, with map or flat_map")
+        raise JobProgramError("the function of a join cannot be a coroutine function: await in a later map or flat_map")
     check_call("the function of a join", function, "left", "right")
     return Join(function, how == "left", types, late)
 

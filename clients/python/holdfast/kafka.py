@@ -97,7 +97,7 @@ class KafkaSource:
         if not self.on_nodes:  # otherwise the nodes validate the properties
             check(f"the Kafka source of {self.name}", self.properties)
         elif functions := [name for name, value in self.properties.items() if callable(value)]:
-            raise JobProgramError(f"nodes cannot call {functions[0]} of the Kafka source of {self.name}; it runs on the nodes")
+            raise JobProgramError(f"the Kafka source of {self.name} runs on the nodes, which cannot call {functions[0]}")
         for name, value in OWNED.items():
             if name in self.properties and self.properties[name] != value:
                 raise JobProgramError(f"the source sets {name} itself; remove it")

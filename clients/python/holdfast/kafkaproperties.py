@@ -78,7 +78,7 @@ def check(what: str, properties: Mapping[str, Any]) -> None:
         if name in REFUSED:
             raise JobProgramError(f"{what} cannot have {name}: {REFUSED[name]}")
         if callable(value) != (name in CALLBACKS):
-            raise JobProgramError(f"{what}: {name} must be a {'function' if name in CALLBACKS else 'text or a number'}")
+            raise JobProgramError(f"{what}: {name} must be a {'function' if name in CALLBACKS else 'string or a number'}")
     if "AWS_MSK_IAM" in (properties.get("sasl.mechanism"), properties.get("sasl.mechanisms")):
         raise JobProgramError(
             f"{what}: librdkafka has no AWS_MSK_IAM; write OAUTHBEARER, and let oauth_cb return a token and its expiry in s, "

@@ -92,7 +92,7 @@ class KafkaSink:
         """
         for name, value in self._properties.items():
             if callable(value):
-                raise JobProgramError(f"{name} is a function, and the nodes that write for EXACTLY_ONCE cannot call it")
+                raise JobProgramError(f"{name} is a function, but the nodes write an EXACTLY_ONCE sink, and they cannot call it")
             secret = any(part in name for part in SECRETS) and not name.endswith(".url")
             if secret and value and "${env:" not in value and "${file:" not in value:
                 raise JobProgramError(

@@ -276,7 +276,8 @@ class Keys:
             if self._declared is not None:
                 raise TypeError(f"key_by has key_type={self._declared.__name__}, but the key {key!r:.60} is {type_.__name__}")
             raise TypeError(
-                f"the keys of a stream must all have one type; after {known} comes {type_.__name__} ({key!r:.60}). Convert the "
+                f"the keys of a stream must all have one type; earlier keys were {known}, "
+                f"but this one is {type_.__name__} ({key!r:.60}). Convert the "
                 "key, or say which type is right with key_by(..., key_type=)"
             )
         if (kind := type(key)) is not type_ and kind not in self._named and kind.__module__ != "numpy":

@@ -49,7 +49,7 @@ class Tls:
         tls = Tls(*(os.environ.get(f"HOLDFAST_TLS_{name}", "") for name in variables))
         if bool(tls.key) != bool(tls.cert):
             missing = "CERT" if tls.key else "KEY"
-            raise JobProgramError(f"HOLDFAST_TLS_{missing}_FILE is missing: a certificate and its key go together")
+            raise JobProgramError(f"HOLDFAST_TLS_{missing}_FILE is missing: a certificate and its key must be set together")
         if (tls.key or tls.server_name) and not tls.ca:
             raise JobProgramError("HOLDFAST_TLS_CA_FILE is missing: TLS needs the CA certificate of the nodes")
         return tls

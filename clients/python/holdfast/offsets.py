@@ -47,7 +47,7 @@ class KafkaOffsetsInitializer:
     def check(self, prefix: str, has_group: bool) -> None:
         """Raises an error if the initializer can never work."""
         if self.mode == "group-offsets" and not has_group:
-            raise JobProgramError(f"{prefix}: the offsets of a group need group.id, which is not set")
+            raise JobProgramError(f"{prefix}: committed offsets need group.id, which is not set")
         if self.mode == "group-offsets" and self.reset not in ("earliest", "latest", "none"):
             raise JobProgramError(f"{prefix}: the reset strategy is {self.reset!r}, but must be earliest, latest or none")
         if self.mode == "earliest-offset" and prefix == "scan.bounded":

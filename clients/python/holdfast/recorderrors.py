@@ -111,7 +111,7 @@ def _of_operator(node: Node, begins_chain: bool, checkpoints: bool) -> list[Node
     sink, *_ = [sink_of(node.errors, source.source, checkpoints) for source in source_nodes(node)]  # type: ignore[arg-type]
     if node.sink is not None and begins_chain:
         raise JobProgramError(
-            f"the sink {node.uid!r} gets its records from other subtasks, and so cannot have dead letters: use skip() or "
+            f"the sink {node.uid!r} gets its records from other subtasks, so it cannot have dead letters: use skip() or "
             "retry(), or put a map with the same parallelism before it"
         )
     found = [_sink_node(f"{node.uid}-own-dead-letters", node.inputs[0].node if node.sink is not None else node, sink)]

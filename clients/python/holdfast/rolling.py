@@ -40,7 +40,7 @@ class Rolling(MapFunction):
         result = value if before is None else self._combine(before, value)
         if self._type is None and (hasattr(result, "_fields") or hasattr(result, "__dataclass_fields__")):
             kind = type(result).__name__
-            raise StateError(f"a {kind} is kept only if its type is known: write returns({kind}) on the stream, before key_by")
+            raise StateError(f"a {kind} can be stored only with a known type: write returns({kind}) on the stream, before key_by")
         self._result.update(result)
         return result
 

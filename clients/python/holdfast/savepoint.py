@@ -325,7 +325,7 @@ class Draft(_Closing):
     def check_open(self) -> None:
         """Raises an error if the draft has been committed."""
         if self._made:
-            raise HoldfastError(f"the savepoint {self._made} is complete; `change` it to write another one")
+            raise HoldfastError(f"the savepoint {self._made} is already written; call `change` on it to write a modified copy")
 
     def _change(self, **change: Any) -> None:
         self._send(pb.WriteSnapshotRequest(operator=pb.OperatorChange(**change)))

@@ -311,7 +311,7 @@ class HostOutput(Output):
         size = RECORD_BYTES + len(key or b"") + len(cell or b"") + more
         if self._bytes + size > self._room:
             if size > self._most:
-                raise TooLargeError(f"sink {self._uid!r}: a record takes {size} bytes, which is more than a message may have")
+                raise TooLargeError(f"sink {self._uid!r}: a record takes {size} bytes, which exceeds the limit for a message")
             self._ends.append(len(self.rows))
             self._bytes = 0
             self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail

@@ -395,7 +395,7 @@ class StreamTest:
         found = [operator for operator, _ in self._task.functions if operator.keyed and uid in ("", operator.uid)]
         if len(found) != 1:
             known = ", ".join(operator.uid for operator, _ in self._task.functions if operator.keyed) or "none"
-            raise JobProgramError(f"name one function with keys by its uid: {known}")
+            raise JobProgramError(f"give the uid of one keyed function: {known}")
         return found[0]
 
     def _settle(self) -> None:
@@ -409,7 +409,7 @@ class StreamTest:
 def _names(build: Callable[..., Any]) -> list[str]:
     names = list(inspect.signature(build).parameters)
     if not names:
-        raise JobProgramError("the function of a StreamTest takes a stream, or several")
+        raise JobProgramError("the function of a StreamTest must take one or more streams")
     return names
 
 

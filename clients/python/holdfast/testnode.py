@@ -128,4 +128,4 @@ def _check_version(old: job.Operator, new: job.Operator) -> None:
     if changed := next((what for what, found in changes.items() if found), None):
         raise JobProgramError(f"a cluster refuses this version, unless the state of operator {old.uid!r} is dropped: {changed}")
     if retyped or any(state.migrates for state in new.states) != any(state.migrates for state in old.states):
-        raise JobProgramError(f"the type of a state of operator {old.uid!r} has changed: a test of that needs a cluster")
+        raise JobProgramError(f"the type of a state of operator {old.uid!r} has changed: testing such a change needs a cluster")

@@ -263,6 +263,6 @@ def check_topics(nodes: Iterable[Node], operators: Iterable[job.Operator]) -> No
             written = uid != node.uid and name in operator.sink.topics and operator.sink.properties.get(SERVERS) == servers
             if read or written:
                 raise JobProgramError(
-                    f"`through` passes records by the topic {name!r}, which operator {uid!r} uses as well; give it a topic "
+                    f"`through` sends records through the topic {name!r}, which operator {uid!r} uses as well; give it a topic "
                     "of its own"
                 )

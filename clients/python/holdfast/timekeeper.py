@@ -433,7 +433,7 @@ class OperatorTime:
         operator, keys = self._operator, self._operator.keys
         if held is None:
             if operator.keyless:
-                raise StateError("timers belong to a key, and this value has none")
+                raise StateError("timers belong to a key, but this value has no key")
             held = operator.held_key()
         if name and ("\0" in name or len(name) > LONGEST_NAME):
             raise StateError(f"the name of a timer may have at most {LONGEST_NAME} characters, and no NUL: {name!r:.100}")

@@ -150,7 +150,7 @@ class TypedJson:
         if isinstance(raw, list) and isinstance(kind, type) and issubclass(kind, Iterable) and not issubclass(kind, NO_LISTS):
             every = args[:1] * len(raw) if args[1:] in ((), (...,)) else args
             if self._strict and every and len(every) != len(raw):
-                raise Unkept(f"it has {len(raw)} parts, and not {len(every)}")
+                raise Unkept(f"it has {len(raw)} parts instead of {len(every)}")
             made = [self._shape(part, found) for part, found in zip((*every, *[Any] * len(raw)), raw)]
             return kind(made) if kind in (set, frozenset, tuple, deque) else made
         try:
@@ -163,7 +163,7 @@ class TypedJson:
             return raw
         name = getattr(kind, "__name__", str(kind))
         if self._strict or isinstance(kind, type) and issubclass(kind, Enum):
-            raise Unkept(f"{raw!r:.60} is no {name}")
+            raise Unkept(f"{raw!r:.60} is not a valid {name}")
         if name not in self._told and not self._tries:
             self._told.add(name)
             log.warning("%s: its type says %s, which %.60r does not match; it stays as it is", self._state, name, raw)

@@ -55,12 +55,12 @@ def check_function(function: Any, keyed: bool) -> None:
     wanted = ProcessWindowFunction if keyed else ProcessAllWindowFunction
     other = ProcessAllWindowFunction if keyed else ProcessWindowFunction
     if isinstance(function, type) and issubclass(function, Function):
-        raise JobProgramError(f"a window needs an object of the class: {function.__name__}()")
+        raise JobProgramError(f"a window needs an instance of the class: {function.__name__}()")
     if isinstance(function, other) or not isinstance(function, wanted) and not callable(function):
         called = "(key, window, value)" if keyed else "(window, value)"
         raise JobProgramError(f"a window needs a function of {called}, or a {wanted.__name__}, not {function!r}")
     if is_async(getattr(function, "process", function)):
-        raise JobProgramError("the function of a window cannot be a coroutine function: use one after it, with map or flat_map")
+        raise JobProgramError("the function of a window cannot be a coroutine function: await in a later map or flat_map")
 
 
 def in_zone(emit: Emit, windows: Any) -> Emit:

@@ -232,7 +232,7 @@ class WindowOperator(Builtin):
             return self._time.processing_time()
         time = self._time.timestamp()
         if time is None:
-            raise StateError("the record has no time, and so is in no window: give its source a timestamp assigner")
+            raise StateError("the record has no time, so it belongs to no window: give its source a timestamp assigner")
         return time
 
     def _reached(self) -> int:

@@ -425,7 +425,7 @@ class Request:
             if divided and isinstance(table.kind, Values):
                 table.copy.pieced += [(table, table.entries[key]) for key, there in zip(keys[i:], section.found) if there == 2]
         if answer.last and self.filled != [len(keys) for _, keys in self.asked]:
-            raise ValueError("the answer ends before all keys were answered")
+            raise ValueError("the node's answer ends before all keys were answered")
         self.done = answer.last
 
 

@@ -92,7 +92,7 @@ def test_fields_of_extended_json_change():
     assert read_by(dict[date, before], {date(2026, 1, 31): value}, dict[date, dataclass("P", ("at", dict))])[date(2026, 1, 31)].at == {1: 2}
     after = dataclass("P", ("at", dict), ("color", Color), ("second", Color, Color.RED), ("third", dict[str, Color], None))
     assert read_by(before, value, after) == after({1: 2}, Color.RED)
-    with pytest.raises(StateError, match=r"has a Line, which the declared type does not name; if that was renamed, say renamed= \(at the key 'k'\)"):
+    with pytest.raises(StateError, match=r"has a Line, which the declared type does not name; if it was renamed, pass renamed= \(at the key 'k'\)"):
         read_by(before, value, dataclass("P", ("lines", dict)))
 
 
@@ -106,7 +106,7 @@ def test_classes_of_the_same_name():
     assert read_by(before, value, after) == after(returned({3: 4}), sold({1: 2}))
     assert read_by(before, value, dataclass("P", ("second", returned))).second == returned({3: 4})
     alone = dataclass("P", ("first", sold))
-    with pytest.raises(StateError, match="has a Entry, which the declared type does not name; if that was renamed, say renamed={'returned.Entry': 'Entry'}"):
+    with pytest.raises(StateError, match="has a Entry, which the declared type does not name; if it was renamed, pass renamed={'returned.Entry': 'Entry'}"):
         read_by(alone, alone(sold({1: 2})), after)
     assert read_by(alone, alone(sold({1: 2})), after, renamed={"sold.Entry": "Entry"}) == after(None, sold({1: 2}))
 

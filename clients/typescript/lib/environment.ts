@@ -39,7 +39,7 @@ export function access(env: Environment): Access {
     (name) => env[`HOLDFAST_TLS_${name}`],
   )
   if (!cert !== !key)
-    throw new Error(`HOLDFAST_TLS_${cert ? "KEY" : "CERT"}_FILE is missing: a certificate and its key go together`)
+    throw new Error(`HOLDFAST_TLS_${cert ? "KEY" : "CERT"}_FILE is missing: a certificate and its key must be set together`)
   if (!ca && (cert || serverName)) throw new Error("HOLDFAST_TLS_CA_FILE is missing: the other HOLDFAST_TLS_ variables need it")
   const tls = ca
     ? { ca, cert, key, serverName }

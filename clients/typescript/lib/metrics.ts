@@ -44,7 +44,7 @@ class Count implements Counter {
   count = 0
 
   inc(n = 1): void {
-    if (!Number.isSafeInteger(n)) throw new RangeError(`a counter counts whole numbers, got ${n}`)
+    if (!Number.isSafeInteger(n)) throw new RangeError(`a counter accepts only whole numbers, got ${n}`)
     this.count += n
   }
 

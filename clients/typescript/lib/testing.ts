@@ -128,7 +128,7 @@ export class TestRun {
     idleUntil?: number
     clock?: number
   }): Promise<void> {
-    if (this.#strict && idleUntil > watermark) throw new Error("in strict time only records move event time: use watermark")
+    if (this.#strict && idleUntil > watermark) throw new Error("in strict time, only records move event time: call watermark() instead")
     this.#clock = Math.max(this.#clock, clock)
     for (const [step, times] of this.#times.entries()) {
       for (const keyed of this.#keyed[step]?.values() ?? []) await keyed.settle?.()
@@ -267,7 +267,7 @@ export class TestRun {
         if (retry || action === "fail" || (!own && this.job.plan.steps[step]?.function?.sink)) throw error
         if (this.#hasEffects) {
           const what = "a record has failed after earlier operators had changed state for it or had sent it several ways"
-          throw new Error(`${what}. Undoing that needs a cluster`, { cause: error })
+          throw new Error(`${what}. Undoing those effects needs a cluster`, { cause: error })
         }
         this.failures.push(error)
         return []

@@ -118,7 +118,7 @@ func TestMain_BadInput(t *testing.T) {
 		{"snapshot restore DIR/garbage", exit.Usage, "holdfast: give --data-dir or --dir to say where the new cluster is created; see `holdfast snapshot restore --help`\n"},
 		{"snapshot restore DIR/none --data-dir DIR/new", exit.NotFound, "holdfast: no file DIR/none\n"},
 		{"snapshot restore DIR/garbage --data-dir DIR/new", exit.Failure, "holdfast: DIR/garbage cannot be used: snapshot is damaged: not a snapshot; use another backup\n"},
-		{"snapshot restore DIR/garbage --data-dir DIR", exit.Refused, "holdfast: data directory is not empty: DIR holds garbage: give a new directory; a snapshot never replaces what is there\n"},
+		{"snapshot restore DIR/garbage --data-dir DIR", exit.Refused, "holdfast: data directory is not empty: DIR holds garbage: give a new directory; a restore never overwrites existing data\n"},
 		{"node kill", exit.Usage, "holdfast: `holdfast node kill` needs NODE; see `holdfast node kill --help`\n"},
 		{"node kill n1", exit.Usage, "holdfast: this machine has no current cluster; give the directory of a local cluster with --dir, or start one with `holdfast cluster start`\n"},
 		{"node kill n1 --dir DIR", exit.NotFound, "holdfast: no cluster in DIR; `holdfast cluster start --dir DIR` makes one\n"},

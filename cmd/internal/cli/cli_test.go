@@ -306,7 +306,7 @@ func TestRun_ProgramThatIsRefusedIsNotStartedAgain(t *testing.T) {
 	for _, flags := range [][]string{nil, {"--job", "counts"}} {
 		args := append(append([]string{"run", "--restart-delay", "1ms", "--log-dir", t.TempDir()}, flags...), "--", os.Args[0])
 		code, stdout, stderr := invoke(f, args...)
-		const want = "holdfast: the program ended with exit code 78: it cannot run like this, so it is not started again; the end of its log says why\n"
+		const want = "holdfast: the program ended with exit code 78: it is not started again, because it would fail again; the end of its log says why\n"
 		if code != exit.Refused || stderr != want || strings.Count(stdout, " started as pid ") != 1 || !strings.Contains(stdout, "JOB_SPEC_DIFFERS: it differs") {
 			t.Errorf("%v: %d, %s%s", flags, code, stdout, stderr)
 		}

@@ -60,7 +60,7 @@ func TestSinks_WaysPast(t *testing.T) {
 		{"sink redirect sinks out --topic b", exit.OK, "old/out/0: redirected, with 2 units of 20 records that wait\n", "", "old/out/0map[a:b] map[] false"},
 		{"sink redirect sinks new/out/0 out/1 --bootstrap-servers k:1 --property x= --yes", exit.OK, "new/out/1: redirected", "",
 			"new/out/0map[] map[bootstrap.servers:k:1 x:] true, new/out/1map[] map[bootstrap.servers:k:1 x:] true"},
-		{"sink redirect sinks new/out/0 --topic x", exit.Usage, "", "say which: --topic OLD=NEW", ""},
+		{"sink redirect sinks new/out/0 --topic x", exit.Usage, "", "choose one with --topic OLD=NEW", ""},
 		{"sink redirect sinks out", exit.Usage, "", "say where the output is to go", ""},
 		{"sink redirect sinks out --property x", exit.Usage, "", "must be NAME=VALUE", ""},
 		{"sink redirect sinks nothing --topic b", exit.NotFound, "", "has no unfinished sink nothing", ""},

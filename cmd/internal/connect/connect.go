@@ -228,11 +228,11 @@ func (c *Cluster) refused(last error) error {
 	where := strings.Join(c.addresses, ", ")
 	switch {
 	case why != nil && strings.Contains(why.Error(), "certificate required"):
-		return exit.Errorf(exit.Refused, "no TLS with %s: %w; it demands one: --tls-cert-file and --tls-key-file, or HOLDFAST_TLS_CERT_FILE and HOLDFAST_TLS_KEY_FILE", where, why)
+		return exit.Errorf(exit.Refused, "no TLS with %s: %w; give one with --tls-cert-file and --tls-key-file, or HOLDFAST_TLS_CERT_FILE and HOLDFAST_TLS_KEY_FILE", where, why)
 	case why != nil:
 		return exit.Errorf(exit.Refused, "no TLS with %s: %w", where, why)
 	case grpctls.NeedsTLS(last):
-		return exit.Errorf(exit.Refused, "%s has TLS: name the authorities of the nodes with --tls-ca-file or HOLDFAST_TLS_CA_FILE", where)
+		return exit.Errorf(exit.Refused, "%s uses TLS: give the CA certificate of the nodes with --tls-ca-file or HOLDFAST_TLS_CA_FILE", where)
 	}
 	return nil
 }

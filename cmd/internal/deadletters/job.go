@@ -79,7 +79,7 @@ func (j *Job) check() error {
 	case j.Properties != nil && j.Properties[bootstrapServers] == "":
 		return exit.Errorf(exit.Usage, "--kafka-config must set bootstrap.servers; the job uses %q", j.topics[0].brokers)
 	case j.Properties != nil && slices.ContainsFunc(j.topics, func(t topic) bool { return t.brokers != j.topics[0].brokers }):
-		return exit.Errorf(exit.Usage, "job %q has dead letters on several Kafka clusters; --kafka-config must name the brokers of one as the job does", j.name())
+		return exit.Errorf(exit.Usage, "job %q has dead letters on several Kafka clusters; --kafka-config must set bootstrap.servers to the job's value for one of them", j.name())
 	}
 	return nil
 }

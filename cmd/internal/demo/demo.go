@@ -103,7 +103,7 @@ func Run(ctx context.Context, cfg Config) error {
 }
 
 func (d *demo) untilVerdict(ctx context.Context) error {
-	limited, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("the demo was not done within %s", runLimit))
+	limited, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("the demo did not finish within %s", runLimit))
 	defer cancel()
 	for _, step := range []func(context.Context) error{
 		d.prepare, d.startCluster, d.startOperators, d.startTraffic,

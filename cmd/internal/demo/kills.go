@@ -78,7 +78,7 @@ func (d *demo) working(ctx context.Context) (*holdfastv1.JobDescription, supervi
 		return nil, supervise.Process{}, err
 	}
 	if running(job) == nil {
-		return nil, supervise.Process{}, errors.New("the subtask does not run")
+		return nil, supervise.Process{}, errors.New("the subtask is not running")
 	}
 	p, err := d.worker(running(job))
 	return job, p, err

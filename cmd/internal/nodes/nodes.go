@@ -82,7 +82,7 @@ func Create(dir string, n, basePort int, tlsDir string) (*Cluster, error) {
 		return nil, err
 	}
 	if tlsDir != "" && tlsDir != c.tlsDir {
-		return nil, exit.Errorf(exit.Usage, "the cluster in %s was not made with --tls-dir %s", c.dir, tlsDir)
+		return nil, exit.Errorf(exit.Usage, "the cluster in %s was not created with --tls-dir %s", c.dir, tlsDir)
 	}
 	return c, nil
 }

@@ -122,7 +122,7 @@ func (c *Cluster) waitOne(ctx context.Context, n Node, limit time.Duration) erro
 			if errors.Is(context.Cause(ctx), context.Canceled) {
 				return context.Canceled
 			}
-			return exit.Errorf(exit.Unavailable, "node %s did not serve within %s; its log is %s", n.Name, limit, n.Log())
+			return exit.Errorf(exit.Unavailable, "node %s did not become ready within %s; its log is %s", n.Name, limit, n.Log())
 		case <-time.After(servingPoll):
 		}
 	}

@@ -33,7 +33,7 @@ const (
 // the nodes.
 func Begin(dir, admin string) (*authority.Authority, error) {
 	if entries, err := os.ReadDir(dir); len(entries) > 0 {
-		return nil, exit.Errorf(exit.Refused, "%s is not empty, and an authority is never replaced; name another --dir, or start the cluster in it with `holdfast cluster start --dir %s`", dir, dir)
+		return nil, exit.Errorf(exit.Refused, "%s is not empty, and an existing CA is never replaced; name another --dir, or start the cluster in it with `holdfast cluster start --dir %s`", dir, dir)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

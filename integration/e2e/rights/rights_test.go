@@ -26,7 +26,7 @@ func TestInit_ProgramsWorkAsLongAsTheyMay(t *testing.T) {
 	var cluster struct{ Address string }
 	admin.json("init --dir hf", &cluster)
 	admin.says("whoami", 0, `user "admin", by certificate`)
-	admin.says("init --dir hf", refused, "an authority is never replaced")
+	admin.says("init --dir hf", refused, "an existing CA is never replaced")
 	stranger := newPerson(t).with("HOLDFAST_ADDRESS="+cluster.Address, "HOLDFAST_TLS_CA_FILE="+admin.file("hf", "tls", "ca.crt"),
 		"PYTHONPATH="+filepath.Join(harness.ModuleRoot(t), "clients", "python"))
 	stranger.says("list", refused, "this cluster must know who calls")

@@ -101,7 +101,7 @@ func TestStorage_S3Refuses(t *testing.T) {
 		})
 	}
 	_, err = storage.NewRegistry(storage.AnyRoot(), s3Schemes(t, endpoint)).Open(t.Context(), "s3:///x")
-	wantError(t, err, storage.ErrInvalidName, "names no bucket; it is written like s3://bucket/path")
+	wantError(t, err, storage.ErrInvalidName, "names no bucket; write it as s3://bucket/path")
 }
 
 func TestStorage_HDFSRefuses(t *testing.T) {

@@ -58,7 +58,7 @@ const combinedBytes = 4 + 4 + 8
 // spanBytes is the size of the two timestamps that may follow.
 const spanBytes = 8 + 8
 
-var errCombined = errors.New("a record has more bytes than its value needs: another version of the program wrote it, perhaps for a window that this version does not have")
+var errCombined = errors.New("a record has extra bytes after its value: another version of the program wrote it, perhaps for a window that this version does not have")
 
 // noteCombined stores the combined part of the current record, which is for the head of the chain.
 func (t *Task) noteCombined(head *Node, b []byte) error {

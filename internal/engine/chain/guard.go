@@ -287,7 +287,7 @@ func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
 		timeout := cmp.Or(r.timeout, defaults.RetryTimeout)
 		left := timeout - time.Since(began)
 		if left <= 0 {
-			failed.Err = fmt.Errorf("the record still fails after retries for %s: %w", timeout, failed.Err)
+			failed.Err = fmt.Errorf("the record still fails after being retried for %s: %w", timeout, failed.Err)
 			return nil, g.end(failed)
 		}
 		if time.Since(g.retriedAt) >= retryLogEvery {

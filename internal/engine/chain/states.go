@@ -11,7 +11,7 @@ import (
 
 // Errors that state access can return.
 var (
-	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch only after Use")
+	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch only after a call of Use")
 	errNotKeyed  = errors.New("state needs a keyed stream: use KeyBy before this operator")
 	errStateName = errors.New("a state needs a name")
 )

@@ -27,7 +27,7 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 	problems = append(problems, e.CheckPolicies(), e.AddDeadLetters())
 	if !jobNamePattern.MatchString(name) {
 		problems = append(problems, fmt.Errorf(
-			"the job name %q must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space", name))
+			"the job name %q must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, and must not start with a dot or a space", name))
 	}
 	if e.Parallelism != chain.AutoParallelism {
 		problems = append(problems, chain.CheckRange("the parallelism", e.Parallelism, 1, chain.MaxParallelism))

@@ -174,7 +174,7 @@ func (r *Reader) passAddedSplits(ctx context.Context) error {
 	}
 	adder, ok := r.opened.(source.SplitAdder)
 	if !ok {
-		return fmt.Errorf("%d splits were added, but this source cannot add splits while it reads; the attempt restarts with them", len(added))
+		return fmt.Errorf("%d splits were added, but this source cannot add splits while it reads, so the attempt restarts with the new splits", len(added))
 	}
 	if err := adder.AddSplits(ctx, added); err != nil {
 		return err

@@ -132,7 +132,7 @@ func (g *Graph) assign(n *chain.Node) {
 	src := n.SourceBefore()
 	switch {
 	case src == nil:
-		g.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with nothing but functions without state between them, "+
+		g.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with only stateless functions in between, "+
 			"because watermarks are computed for each split of the source", n.UID))
 		return
 	case src.Source.Assigns != nil && src.Source.Assigns != src:

@@ -76,7 +76,7 @@ func (o *Timed) UseTimers(operatorUID string) error {
 		}
 	}
 	if o.timers[EventTime] == nil || o.timers[ProcessingTime] == nil {
-		return fmt.Errorf("the job has no timers of operator %q; were they declared when the job was submitted?", operatorUID)
+		return fmt.Errorf("the job has no timers for operator %q; were they declared when the job was submitted?", operatorUID)
 	}
 	o.timers[ProcessingTime].Ask()
 	return nil

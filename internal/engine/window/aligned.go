@@ -60,9 +60,9 @@ func NewAligned(size, slide, offset time.Duration, zone *time.Location) (*Aligne
 	case size%time.Millisecond != 0 || slide%time.Millisecond != 0 || offset%time.Millisecond != 0:
 		return nil, errors.New("the size, the slide and the offset of windows must be whole milliseconds")
 	case a.offset <= -a.slide || a.offset >= a.slide:
-		return nil, fmt.Errorf("the offset of windows, %v, must be less than their slide, %v", offset, slide)
+		return nil, fmt.Errorf("the window offset (%v) must be less than the slide (%v)", offset, slide)
 	case zone != nil && a.size%a.slide != 0:
-		return nil, fmt.Errorf("in a time zone the size of windows, %v, must be a multiple of their slide, %v", size, slide)
+		return nil, fmt.Errorf("with a time zone, the window size (%v) must be a multiple of the slide (%v)", size, slide)
 	}
 	a.step = gcd(a.size, a.slide)
 	return a, nil

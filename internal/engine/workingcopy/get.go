@@ -113,7 +113,7 @@ func (r *Request) fillSection(sec *holdfastv1.ValueSection) error {
 	waiting := len(r.entries[i]) + len(r.parts[i]) - r.filled[i]
 	found, lengths, values := sec.GetFound(), sec.GetValueLengths(), sec.GetValues()
 	if len(found) > waiting || len(lengths) != len(found) {
-		return fmt.Errorf("%w: Values section %d has %d keys and %d lengths where %d keys are open",
+		return fmt.Errorf("%w: Values section %d has %d keys and %d lengths where %d keys are still unanswered",
 			ErrMalformed, i, len(found), len(lengths), waiting)
 	}
 	for k := range found {

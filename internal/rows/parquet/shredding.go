@@ -151,7 +151,7 @@ func repeat(l level, columns []*columnWriter, scan func([]byte) rows.Scanner, ke
 
 func (w *writer) leaf(e *format.SchemaElement, l level, t *rows.Type) shredder {
 	if t.Kind == rows.Decimal && t.Precision == 0 {
-		w.invalid = fmt.Errorf("column %s: Parquet needs the digits of a decimal, as in DECIMAL(12, 2)", strings.Join(l.path, "."))
+		w.invalid = fmt.Errorf("column %s: Parquet needs the precision and scale of a decimal, as in DECIMAL(12, 2)", strings.Join(l.path, "."))
 	}
 	describe(e, t)
 	c := &columnWriter{level: l, physical: e.Type.V, size: valueSize(e), signed: t.Kind == rows.Decimal, codec: w.Compression}

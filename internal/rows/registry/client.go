@@ -196,7 +196,7 @@ func (c *Client) failure(status int, d document) error {
 	case (status == http.StatusConflict || status == http.StatusUnprocessableEntity) && d.ErrorCode != 0:
 		return rows.Mismatched("the registry refuses the schema: %.500s", d.Message)
 	case status == http.StatusNotFound:
-		return fmt.Errorf("the registry %s %w; if that lasts, check registry.url", c.settings.URL, errNoSuchPath)
+		return fmt.Errorf("the registry %s %w; if this persists, check registry.url", c.settings.URL, errNoSuchPath)
 	}
-	return fmt.Errorf("the registry %s answers with HTTP %d and no schema; if that lasts, check registry.url", c.settings.URL, status)
+	return fmt.Errorf("the registry %s answers with HTTP %d and no schema; if this persists, check registry.url", c.settings.URL, status)
 }

@@ -134,7 +134,7 @@ func checkGrant(g *holdfastv1.Grant) error {
 	case RoleName(g.Role) == "":
 		return fmt.Errorf("the grant for %s has none of the roles %s", Subject(g), RoleNames)
 	case g.Role == holdfastv1.Role_ROLE_ADMINISTER && g.Jobs != Any:
-		return fmt.Errorf("the role administer is for the whole cluster, and cannot be given to %s for the jobs %q; give run-jobs and operate", Subject(g), g.Jobs)
+		return fmt.Errorf("the role administer is for the whole cluster, and cannot be given to %s for the jobs %q; grant the roles run-jobs and operate instead", Subject(g), g.Jobs)
 	}
 	return nil
 }

@@ -151,7 +151,7 @@ func (p *target) find(ctx context.Context, out *publish.Output, at place) (r rec
 }
 
 // errTaken means that a previously refused record is now accepted, so the units can be published.
-var errTaken = errors.New("a record that was refused before has now been accepted")
+var errTaken = errors.New("the broker has accepted a record that it refused earlier")
 
 // tryRefused sends only the record that was last refused, so that the records before it are not repeatedly written and aborted. The
 // transaction is aborted even if the record is accepted; the next transaction then publishes everything.

@@ -166,7 +166,7 @@ func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byt
 		return &stepError{step: "DeleteTopics", topic: name, err: err}
 	}
 	if len(resp.Topics) == 0 {
-		return fmt.Errorf("%w: the brokers cannot delete %q by its id, which takes Kafka 2.8 or later", ErrTopicStays, name)
+		return fmt.Errorf("%w: the brokers cannot delete %q by its id, which needs Kafka 2.8 or later", ErrTopicStays, name)
 	}
 	return deletionError("DeleteTopics", name, resp.Topics[0].ErrorCode)
 }

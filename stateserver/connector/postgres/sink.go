@@ -49,7 +49,7 @@ func parse(spec connector.Spec) (c config, err error) {
 	case plain(c.Password) || plain(c.PrivateKey):
 		return c, errors.New("password and ssl.key.pem are stored with the job, so they must refer to a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}")
 	case c.Changelog && len(c.Key) == 0:
-		return c, errors.New("a sink for changes needs a key")
+		return c, errors.New("a sink that takes changes needs a key")
 	}
 	c.table = spec.Topics[0]
 	c.address, err = parseAddress(c.Settings)

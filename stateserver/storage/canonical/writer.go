@@ -58,7 +58,7 @@ func checkHeader(h *holdfastv1.SnapshotHeader) error {
 	for _, s := range h.GetStates() {
 		name := s.GetState().GetName()
 		if seen[name] {
-			return fmt.Errorf("state %q is there twice", name)
+			return fmt.Errorf("state %q appears twice", name)
 		}
 		seen[name] = true
 	}

@@ -26,7 +26,7 @@ type Scheme struct {
 // created later.
 func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Storage, error) {
 	if dir.Authority != "" {
-		return nil, fmt.Errorf("%w: directory %s names the host %q; a shared mount is written file://%s",
+		return nil, fmt.Errorf("%w: directory %s names the host %q; for a shared mount, write file://%s",
 			storage.ErrInvalidName, dir, dir.Authority, dir.Path)
 	}
 	if _, ok := dir.Below(root); !ok {
@@ -96,7 +96,7 @@ func (f *files) checkDir(root storage.Location) error {
 	case err == nil || errors.Is(err, fs.ErrNotExist) && !f.dangling():
 		return nil
 	case escapes(err) || errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: directory %s: a symbolic link in it leads out of the allowed root %s; name the directory itself, or allow the one it leads to in storage.allowed-roots",
+		return fmt.Errorf("%w: directory %s: a symbolic link in it leads out of the allowed root %s; name the link's target instead, or add that target to storage.allowed-roots",
 			storage.ErrRefused, f.url, root)
 	default:
 		return f.wrap("open", "", err)

@@ -169,7 +169,7 @@ func TestFile_MissingRootIsNotMade(t *testing.T) {
 
 func TestFile_HostIsRefused(t *testing.T) {
 	_, err := registry(t, "file://host/x").Open(t.Context(), "file://host/x/y")
-	if !errors.Is(err, storage.ErrInvalidName) || !strings.Contains(err.Error(), `names the host "host"; a shared mount is written file:///x/y`) {
+	if !errors.Is(err, storage.ErrInvalidName) || !strings.Contains(err.Error(), `names the host "host"; for a shared mount, write file:///x/y`) {
 		t.Errorf("error %v", err)
 	}
 }

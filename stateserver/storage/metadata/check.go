@@ -73,7 +73,7 @@ func checkOperator(m *holdfastv1.CheckpointMetadata, o *holdfastv1.OperatorSnaps
 		}
 		if s.GetKeyGroupStart() < s.GetKeyGroupEnd() {
 			if s.GetKeyGroupStart() < end {
-				return fmt.Errorf("key group %d belongs to subtask %d and to another", s.GetKeyGroupStart(), s.GetIndex())
+				return fmt.Errorf("key group %d belongs to subtask %d and also to another subtask", s.GetKeyGroupStart(), s.GetIndex())
 			}
 			end = s.GetKeyGroupEnd()
 		}

@@ -95,7 +95,7 @@ func checkUnit(m *holdfastv1.CheckpointMetadata, u *holdfastv1.OutputUnit) error
 	case u.GetPack().GetIndexSize() > u.GetSize():
 		return errors.New("its index is larger than its pack")
 	case len(u.GetParts()) > 0 && (u.GetContent() != nil || u.GetPack() != nil):
-		return errors.New("it has both parts and a content")
+		return errors.New("it has both parts and inline content")
 	}
 	return err
 }

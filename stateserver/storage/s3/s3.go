@@ -133,7 +133,7 @@ type Scheme struct {
 // Open returns the storage of a bucket and prefix. It sends no request, so a missing bucket shows only on first use.
 func (s *Scheme) Open(_ context.Context, _, dir storage.Location) (storage.Storage, error) {
 	if dir.Authority == "" {
-		return nil, fmt.Errorf("%w: directory %s names no bucket; it is written like s3://bucket/path", storage.ErrInvalidName, dir)
+		return nil, fmt.Errorf("%w: directory %s names no bucket; write it as s3://bucket/path", storage.ErrInvalidName, dir)
 	}
 	if err := s3utils.CheckValidBucketName(dir.Authority); err != nil {
 		return nil, fmt.Errorf("%w: directory %s: %q is not a valid bucket name: %w", storage.ErrInvalidName, dir, dir.Authority, err)

@@ -51,7 +51,7 @@ func NewSource(src *kafka.Source, f format.Format, options ...Option) source.Sou
 		set(&s)
 	}
 	if src.ForNodes() != nil {
-		s.err = errors.New("decoding.NewSource reads in the program, so its source must have neither OnNodes nor WithFormat")
+		s.err = errors.New("decoding.NewSource decodes records in the program, so its source must use neither OnNodes nor WithFormat")
 	} else {
 		s.format, s.err = messageformat.ForSource(f)
 		if s.err == nil {

@@ -209,7 +209,7 @@ func (t *tally) add(n int, _ time.Time) error {
 	case n >= len(t.seen):
 		return fmt.Errorf("the output is wrong: record %d was never written", n)
 	case t.seen[n]:
-		return fmt.Errorf("the output is wrong: record %d is there twice", n)
+		return fmt.Errorf("the output is wrong: record %d appears twice", n)
 	}
 	t.seen[n] = true
 	return nil

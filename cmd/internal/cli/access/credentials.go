@@ -152,7 +152,7 @@ func (a *Commands) tokenRevokeCommand(file *string) *cobra.Command {
 			err := setup.ChangeTokens(file, func(all []tokens.Entry) ([]tokens.Entry, error) {
 				meant := func(e tokens.Entry) bool { return e.Name == args[0] || viewToken(e).ID == args[0] }
 				if revoked = slices.DeleteFunc(slices.Clone(all), func(e tokens.Entry) bool { return !meant(e) }); len(revoked) == 0 {
-					return nil, exit.Errorf(exit.NotFound, "%s has no token of %q; `holdfast token list` shows them", file, args[0])
+					return nil, exit.Errorf(exit.NotFound, "%s has no token named %q; `holdfast token list` shows them", file, args[0])
 				}
 				return slices.DeleteFunc(all, meant), nil
 			})
@@ -226,7 +226,7 @@ func (a *Commands) createCertificate(name string, f certificateFlags) error {
 	}
 	dir, err := initialized(f.dir)
 	if err != nil {
-		return exit.Errorf(exit.NotFound, "%w; --dir names its directory", err)
+		return exit.Errorf(exit.NotFound, "%w; give its directory with --dir", err)
 	}
 	if f.out == "" {
 		f.out = name

@@ -76,7 +76,7 @@ func (a *Commands) saveSnapshot(ctx context.Context, file string, stale bool) (i
 		return info, err
 	}
 	if info, err = raftstore.InspectSnapshot(tmp); err != nil {
-		return info, fmt.Errorf("the snapshot arrived damaged, and %s was left as it was: %w", file, err)
+		return info, fmt.Errorf("the snapshot arrived damaged, so %s was not changed: %w", file, err)
 	}
 	if err := errors.Join(tmp.Sync(), tmp.Close()); err != nil {
 		return info, fmt.Errorf("write %s: %w", tmp.Name(), err)
@@ -158,7 +158,7 @@ func openSnapshot(file string) (*os.File, error) {
 	}
 	switch {
 	case err != nil && strings.Contains(file, "://"):
-		return nil, exit.Errorf(exit.Usage, "%s is not on this machine; copy it here with the tools of its storage first", file)
+		return nil, exit.Errorf(exit.Usage, "%s is not on this machine; download it from its storage first", file)
 	case errors.Is(err, os.ErrNotExist):
 		return nil, exit.Errorf(exit.NotFound, "no file %s", file)
 	case err == nil && info.IsDir():

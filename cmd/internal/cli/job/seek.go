@@ -168,7 +168,7 @@ func seekTarget(to string, topics []string, zone *time.Location) (*holdfastv1.Se
 	}
 	if ms, err := strconv.ParseInt(to, 10, 64); err == nil && ms >= 0 {
 		if ms < firstMs {
-			return nil, exit.Errorf(exit.Usage, "--to %[1]s would be a time in ms since 1970, and no record is that old; for an offset, "+
+			return nil, exit.Errorf(exit.Usage, "--to %[1]s would be a time in ms since 1970, but no record is that old; to give an offset, "+
 				"write its partition first (0=%[1]s)", to)
 		}
 		return &holdfastv1.SeekTarget{To: &holdfastv1.SeekTarget_TimeMs{TimeMs: ms}}, nil

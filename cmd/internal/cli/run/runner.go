@@ -314,7 +314,7 @@ func (r *runner) outcome(ctx context.Context, err error) error {
 		}
 		return exit.Errorf(exit.Failure, "the program has failed twice at the same place: %s", r.failure.GetMessage())
 	case r.refused && !r.ended:
-		return exit.Errorf(exit.Refused, "the program ended with exit code %d: it cannot run like this, so it is not started again; the end of its log says why", refusedCode)
+		return exit.Errorf(exit.Refused, "the program ended with exit code %d: it is not started again, because it would fail again; the end of its log says why", refusedCode)
 	case r.gaveUp:
 		return asFailure(supervise.ErrGaveUp)
 	case !r.ended:

@@ -81,7 +81,7 @@ func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, 
 		old, next, several := strings.Cut(topic, "=")
 		if !several {
 			if len(s.Topics) != 1 {
-				return nil, exit.Errorf(exit.Usage, "the sink %s has the topics %s; say which: --topic OLD=NEW", s.ID, strings.Join(s.Topics, ", "))
+				return nil, exit.Errorf(exit.Usage, "the sink %s has the topics %s; choose one with --topic OLD=NEW", s.ID, strings.Join(s.Topics, ", "))
 			}
 			old, next = s.Topics[0], topic
 		}

@@ -199,7 +199,7 @@ func chooseSinks(list []view.Sink, job string, names []string) (chosen []view.Si
 		case len(fit) == 0:
 			return nil, exit.Errorf(exit.NotFound, "%s has no unfinished sink %s; `holdfast sink list %s` shows them", job, name, job)
 		case len(fit) > 1:
-			return nil, exit.Errorf(exit.Usage, "%s has several sinks %s, its own and those of the job that it was restored from; name one by its id: `holdfast sink list %s` shows them", job, name, job)
+			return nil, exit.Errorf(exit.Usage, "%s has several sinks named %s, because it also has the sinks of the job that it was restored from. Name one by its id: `holdfast sink list %s` shows them", job, name, job)
 		}
 		chosen = append(chosen, fit[0])
 	}

@@ -116,7 +116,7 @@ func (d *differ) choose(sides [2]map[stateRef]values.Decoder) ([]stateRef, error
 		}
 	}
 	if len(out) == 0 && (d.flags.uid != "" || d.flags.state != "") {
-		return nil, exit.Errorf(exit.NotFound, "neither snapshot has such a state; `holdfast diff` without --uid and --state compares all")
+		return nil, exit.Errorf(exit.NotFound, "neither snapshot has such a state; `holdfast diff` without --uid and --state compares all states")
 	}
 	slices.SortFunc(out, func(a, b stateRef) int { return slices.Compare([]string{a.uid, a.name}, []string{b.uid, b.name}) })
 	return out, nil

@@ -32,10 +32,10 @@ func parseLevels(entries []string) (levels []level, _ error) {
 		l := level{column: entry}
 		if m := function.FindStringSubmatch(entry); m != nil {
 			if l = (level{m[2], layouts[strings.ToLower(m[1])]}); l.layout == "" || slices.ContainsFunc(levels, func(l level) bool { return l.layout != "" }) {
-				return nil, fmt.Errorf("partition-by may have one of the functions month, date and hour, got %.60q", entry)
+				return nil, fmt.Errorf("partition-by may use only one of the functions month, date and hour, got %.60q", entry)
 			}
 		} else if strings.HasPrefix(entry, ".") || slices.Contains(levels, l) {
-			return nil, fmt.Errorf("partition-by cannot use %.60q: a column may appear once, and readers skip names that begin with a dot", entry)
+			return nil, fmt.Errorf("partition-by cannot use %.60q: a column may appear only once, and its name must not begin with a dot", entry)
 		}
 		levels = append(levels, l)
 	}

@@ -29,7 +29,8 @@ public final class QueryClient implements AutoCloseable {
     /** Returns a query for a value, a reducing state, or the accumulators of an aggregating state. {@code operator} is a uid. */
     public <K, V> StateQuery<K, V> state(String job, String operator, StateDescriptor<V> state, TypeInformation<K> keys) {
         if (state instanceof ListStateDescriptor<?> || state instanceof MapStateDescriptor<?, ?>) {
-            throw new IllegalArgumentException("the state " + state.toProto().getName() + " is a list or map: pass its descriptor as such");
+            throw new IllegalArgumentException(
+                    "the state " + state.toProto().getName() + " is a list or map: pass a ListStateDescriptor or a MapStateDescriptor");
         }
         return new StateQuery<>(nodes, request(job, operator, state), asKey(keys), state.getType().asExact()::decode);
     }

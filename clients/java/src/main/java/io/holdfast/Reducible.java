@@ -90,6 +90,6 @@ public interface Reducible<T> {
         } else if (a instanceof Byte n) {
             return (byte) (n + (Byte) b);
         }
-        throw new IllegalArgumentException("sum is for byte, short, int, long, float and double, not for " + a + ": use reduce");
+        throw new IllegalArgumentException("sum supports byte, short, int, long, float and double, but not " + a + ": use reduce");
     }
 }

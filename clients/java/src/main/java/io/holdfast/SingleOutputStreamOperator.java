@@ -84,7 +84,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     /** Lets the function of an operator that is declared with {@code elsewhere} have timers. */
     public SingleOutputStreamOperator<T> withTimers() {
         if (!named.step.hasElsewhere()) {
-            throw new IllegalStateException("withTimers is only for elsewhere; a function of this program has timers if it has onTimer");
+            throw new IllegalStateException("withTimers applies only to an operator that runs elsewhere; a local function needs onTimer");
         }
         named.step.setElsewhere(named.step.getElsewhere().toBuilder().setTimers(true));
         return this;

@@ -59,7 +59,8 @@ public final class StreamExecutionEnvironment {
         boolean before = currentModes().flink();
         plan.putAllSettings(configuration.toMap());
         if (currentModes().flink() != before && modesUsed) {
-            throw new IllegalStateException("Flink's semantics decide how streams are built: set them before the first source is added");
+            throw new IllegalStateException(
+                    "the choice of Flink's semantics affects how streams are built, so it must be made before the first source is added");
         }
         return this;
     }

@@ -90,7 +90,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     /** Passes the number that the nodes have aggregated for each window to the function. */
     public <V, R> SingleOutputStreamOperator<R> aggregate(Aggregation<T, V> aggregation, WindowFunction<V, R, K, W> function) {
         if (lateTag != null) {
-            throw new IllegalStateException("an Aggregation gets only numbers, so it has no late values: use an AggregateFunction");
+            throw new IllegalStateException("an Aggregation gets only numbers, so it cannot emit late values: use an AggregateFunction");
         }
         window.clearAggregateKind().clearAccumulatorType().clearAccumulatorKind();
         return results(aggregation.kind, new Node.Argument(stream.edges, aggregation.type, aggregation.number), null, aggregation.type,
@@ -178,7 +178,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     private <S, V, R> SingleOutputStreamOperator<R> results(Aggregate kind, Node.Argument in, Node fold, TypeInformation<S> kept,
             Finish<S, V> finish, ProcessWindowFunction<V, R, K, W> function) {
         if (function instanceof CheckpointedFunction) {
-            throw new IllegalArgumentException("a window function cannot have operator state: give it to a function after it");
+            throw new IllegalArgumentException("a window function cannot have operator state: keep that state in a later function");
         }
         StreamExecutionEnvironment env = stream.env;
         Node step = env.graph.add(new Node(List.of(in)));

@@ -22,7 +22,7 @@ public record Change<T>(Op op, Map<String, Object> key, T before, T after, Insta
 
     public Change {
         if ((Objects.requireNonNull(op, "op") == Op.DELETE) != (after == null)) {
-            throw new IllegalArgumentException("the row after a change must be null exactly for a delete, and this change is " + op);
+            throw new IllegalArgumentException("the new row must be null for a delete and non-null otherwise, but this change is " + op);
         }
         key = Objects.requireNonNullElse(key, Map.of());
         absent = Objects.requireNonNullElse(absent, Set.of());

@@ -35,7 +35,7 @@ public interface RuntimeContext {
 
     /** Returns the group for the function's own counters, gauges and histograms. */
     default MetricGroup getMetricGroup() {
-        throw new UnsupportedOperationException("this context belongs to no job");
+        throw new UnsupportedOperationException("this RuntimeContext does not belong to a running job");
     }
 
     /** Returns a logger whose lines from INFO up also appear in the console and in {@code holdfast logs --cluster}. */
@@ -45,7 +45,7 @@ public interface RuntimeContext {
 
     /** Returns the same object as {@code env.getConfig()}. */
     default ExecutionConfig getExecutionConfig() {
-        throw new UnsupportedOperationException("this context belongs to no job");
+        throw new UnsupportedOperationException("this RuntimeContext does not belong to a running job");
     }
 
     /** Returns the parameters that the program has passed to {@link ExecutionConfig#setGlobalJobParameters}. */

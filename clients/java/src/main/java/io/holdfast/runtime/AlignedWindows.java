@@ -28,7 +28,7 @@ final class AlignedWindows {
         step = BigInteger.valueOf(size).gcd(BigInteger.valueOf(slide)).longValue();
         zone = assigner.getTimeZone().isEmpty() ? ZoneOffset.UTC : ZoneId.of(assigner.getTimeZone());
         if (!assigner.getTimeZone().isEmpty() && months == 0 && (step == 0 || step != slide)) {
-            throw new IllegalArgumentException("in a time zone the size of windows must be a multiple of their slide");
+            throw new IllegalArgumentException("with a time zone, the window size must be a multiple of the slide");
         }
     }
 

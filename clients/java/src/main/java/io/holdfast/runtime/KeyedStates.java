@@ -61,7 +61,8 @@ final class KeyedStates implements RuntimeContext {
     @SuppressWarnings("unchecked")
     private <S extends KeyedState> S state(StateDescriptor<?> descriptor, IntFunction<S> make) {
         if (!keyed) {
-            throw new IllegalStateException("the state " + descriptor.toProto().getName() + " needs a key: call keyBy right before");
+            throw new IllegalStateException(
+                    "the state " + descriptor.toProto().getName() + " needs a key: call keyBy directly before the operator that uses it");
         }
         return (S) known.computeIfAbsent(descriptor, any -> states.computeIfAbsent(task.indexOf(declaration(descriptor), true), i -> {
             S state = make.apply(i);

@@ -75,7 +75,7 @@ public final class LocalRunner {
                 case WINDOW -> running.put(i, new LocalWindows(this, i));
                 case JOIN -> running.put(i, joinOf(i));
                 case FINAL -> running.put(i, new LocalFinal(this, i));
-                case ELSEWHERE -> throw new UnsupportedOperationException("an operator that is elsewhere needs a cluster");
+                case ELSEWHERE -> throw new UnsupportedOperationException("an operator that runs in another program needs a cluster");
                 case BUILT_IN -> throw new UnsupportedOperationException(
                         "the operator " + steps.get(i).getBuiltIn().getName() + " is built into the nodes, and needs a cluster");
                 case CONNECTOR_SOURCE, PROGRAM_SOURCE -> throw new UnsupportedOperationException(
@@ -143,7 +143,7 @@ public final class LocalRunner {
     /** Moves the watermark, data time and the clock, none of which goes back. */
     public void advance(long watermark, long dataTime, long now) throws Exception {
         if (strict && dataTime < watermark) {
-            throw new IllegalStateException("in strict time only records move event time: use watermark(time)");
+            throw new IllegalStateException("in strict time, only records move event time: use watermark(time)");
         }
         clock = now;
         for (Map.Entry<Integer, LocalStep> step : running.entrySet()) {
@@ -168,7 +168,7 @@ public final class LocalRunner {
                 function.task.close();
             }
         } catch (Exception e) {
-            throw new IllegalStateException("a function has failed in close", e);
+            throw new IllegalStateException("the close method of a function failed", e);
         }
     }
 

@@ -85,7 +85,7 @@ final class SourceThread implements SourceFunction.SourceContext<Object> {
         byte[] cursor = Port.BYTES_LIST.encode(parts);
         if (cursor.length > CURSOR_BYTES) {
             throw new IllegalStateException("the state of a SourceFunction may have " + CURSOR_BYTES + " bytes, but has " + cursor.length
-                    + ": write a CursorSource, which has that much for each split");
+                    + ": write a CursorSource, where this limit applies to each split");
         }
         return ByteString.copyFrom(cursor);
     }

@@ -283,7 +283,8 @@ final class Task {
         io.holdfast.simple.v1.Function now = node.step.getFunction();
         List<io.holdfast.simple.v1.State> states = keyed ? now.getStatesList() : now.getOperatorStatesList();
         if (keyed && node.async != null) {
-            throw new UnsupportedOperationException("an asynchronous function cannot have keyed state: keep it in a function before it");
+            throw new UnsupportedOperationException(
+                    "an asynchronous function cannot have keyed state: keep that state in an earlier function");
         } else if (states.contains(state)) {
             return states.indexOf(state);
         } else if (has(state.getName())) {
