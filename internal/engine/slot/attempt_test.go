@@ -380,7 +380,9 @@ func TestRule8_1_KeyAboveItsLimit(t *testing.T) {
 // While keys are missing runs become longer, so that fewer Gets ask for them; without
 // they are short again. A run may end early, where somebody wants attention.
 func TestRun_GrowsWhileKeysAreMissing(t *testing.T) {
-	r, s := running(t, testAssign(), nil)
+	restored := testAssign()
+	restored.RestoredCheckpointId = 1 // an attempt that starts without state soon stops asking
+	r, s := running(t, restored, nil)
 	values := func(prefix string, n int) (out []string) {
 		for i := range n {
 			out = append(out, fmt.Sprint(prefix, i))
