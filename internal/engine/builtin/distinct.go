@@ -194,8 +194,8 @@ func (d *distinct) withNextTime(at int64) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	if keys := emitted.MapRange(string(timeKey(from)), string(timeKey(to))); len(keys) > 0 {
-		next = min(next, timeOfKey(keys[0]))
+	if c := emitted.MapSeek(timeKey(from)); c.Valid() && timeOfKey(c.Key()) <= to {
+		next = min(next, timeOfKey(c.Key()))
 	}
 	if next == chain.EndOfTime {
 		return []int64{at}, nil

@@ -1,11 +1,12 @@
 package builtin
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/state"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // run stands for final records of one key, each of which follows the one before it by less than the time to live.
@@ -26,46 +27,44 @@ var errRuns = errors.New("the stored runs of distinct are damaged")
 // timeKey encodes a time so that the bytes sort as the times do.
 func timeKey(at int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(at)^1<<63) }
 
-func timeOfKey(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key)) ^ 1<<63) }
+func timeOfKey(key []byte) int64 { return int64(binary.BigEndian.Uint64(key) ^ 1<<63) }
 
 // latestThrough returns the last run that starts at or before a time, or nil.
 func (r runs) latestThrough(at int64) (*run, error) {
-	keys, err := r.keys(chain.BeginOfTime, at)
-	if err != nil || len(keys) == 0 {
-		return nil, err
-	}
-	return r.get(keys[len(keys)-1])
-}
-
-// earliestBetween returns the first run that starts from one time to another, both included, or nil.
-func (r runs) earliestBetween(from, to int64) (*run, error) {
-	keys, err := r.keys(from, to)
-	if err != nil || len(keys) == 0 {
-		return nil, err
-	}
-	return r.get(keys[0])
-}
-
-func (r runs) keys(from, to int64) ([]string, error) {
 	e, err := r.stored.Whole()
 	if err != nil {
 		return nil, err
 	}
-	return e.MapRange(string(timeKey(from)), string(timeKey(to))), nil
+	after := append(timeKey(at), 0)
+	return runAt(e.MapSeek(after).Previous())
 }
 
-func (r runs) get(key string) (*run, error) {
-	value, _, err := r.stored.Get([]byte(key))
+// earliestBetween returns the first run that starts from one time to another, both included, or nil.
+func (r runs) earliestBetween(from, to int64) (*run, error) {
+	e, err := r.stored.Whole()
 	if err != nil {
 		return nil, err
 	}
-	if len(key) != 8 || len(value) < 8 {
+	found, err := runAt(e.MapSeek(timeKey(from)))
+	if found == nil || found.first > to {
+		return nil, err
+	}
+	return found, nil
+}
+
+// runAt returns a copy of the run at a cursor, or nil if the cursor is not valid.
+func runAt(c workingcopy.Cursor) (*run, error) {
+	if !c.Valid() {
+		return nil, nil
+	}
+	value := c.Value()
+	if len(c.Key()) != 8 || len(value) < 8 {
 		return nil, errRuns
 	}
 	return &run{
-		first:  timeOfKey(key),
+		first:  timeOfKey(c.Key()),
 		last:   int64(binary.BigEndian.Uint64(value)),
-		record: value[8:],
+		record: bytes.Clone(value[8:]),
 	}, nil
 }
 

@@ -278,7 +278,7 @@ func (p *Inputs) FirstTime(from, to int64) (at int64, found bool, err error) {
 	if p.index == nil {
 		return 0, false, nil
 	}
-	keys, err := p.keysBetween(from, to)
+	keys, err := p.keysBetween(from, to, 1)
 	if err != nil || len(keys) == 0 {
 		return 0, false, err
 	}
