@@ -834,7 +834,8 @@ public  final class Call extends
       return instance.getStatesCount();
     }/**
      * <pre>
-     * With keys: a column for each of Function.states, with a row for each key. Null: it has no value, or an empty list or map.
+     * With keys: a column for each of Function.states, with a row for each key. Null means no value, or an empty list or
+     * map.
      * </pre>
      *
      * <code>repeated .holdfast.simple.v1.Column states = 10;</code>

@@ -398,7 +398,7 @@ public  final class Function extends
       return instance.getStatesCount();
     }/**
      * <pre>
-     * Keyed states: it needs a keyed input.
+     * The keyed states. They require a keyed input.
      * </pre>
      *
      * <code>repeated .holdfast.simple.v1.State states = 1;</code>
@@ -470,7 +470,7 @@ public  final class Function extends
       return instance.getOperatorStatesCount();
     }/**
      * <pre>
-     * States of the subtask: the job needs checkpoints.
+     * The operator states, which belong to the subtask. They require checkpoints.
      * </pre>
      *
      * <code>repeated .holdfast.simple.v1.State operator_states = 2;</code>

@@ -632,7 +632,7 @@ java.lang.String defaultValue) {
       return instance.getStepsCount();
     }/**
      * <pre>
-     * Each comes behind those whose output it takes.
+     * The steps. Each must be listed after the steps whose output it reads.
      * </pre>
      *
      * <code>repeated .holdfast.simple.v1.Step steps = 2;</code>

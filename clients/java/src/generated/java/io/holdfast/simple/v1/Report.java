@@ -227,7 +227,7 @@ public  final class Report extends
       return instance.getFunctionsCount();
     }/**
      * <pre>
-     * Of all open instances.
+     * The reports of all open instances.
      * </pre>
      *
      * <code>repeated .holdfast.simple.v1.FunctionReport functions = 1;</code>

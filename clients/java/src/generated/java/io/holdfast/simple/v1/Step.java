@@ -812,7 +812,7 @@ public  final class Step extends
       return instance.getInputsCount();
     }/**
      * <pre>
-     * Several for one argument are a union.
+     * Several inputs for the same argument form a union.
      * </pre>
      *
      * <code>repeated .holdfast.simple.v1.Input inputs = 3;</code>
