@@ -10,6 +10,7 @@ import msgspec
 
 from ._proto import job_pb2 as job
 from .changes import Change, Delete
+from .copies import UNCHANGING
 from .crossing import Typed
 from .formats import Properties, properties_of
 from .rows import NULL
@@ -44,6 +45,9 @@ def uid_for(prefix: str, place: str) -> str:
 
 class SerializedRow(bytes):
     """A row that has been serialized for its sink already."""
+
+
+UNCHANGING.add(SerializedRow)
 
 
 class RowsCrossing(Typed):

@@ -7,8 +7,10 @@ import contextlib
 import dataclasses
 import pickle
 from collections.abc import Callable, Sequence
+from datetime import datetime, timezone
 from itertools import repeat
 from operator import itemgetter
+from types import SimpleNamespace
 from typing import Any
 
 from ._proto import error_pb2 as errors
@@ -22,6 +24,7 @@ from .stamps import Withdrawal
 
 PICKLED = b"\x80"  # the first byte of a pickle, which never starts UTF-8 text
 FIELDS = b"\x81"  # follows a pickle that holds an object's class and fields
+ZONE = b"\x8c\x08timezone\x94\x93"  # in a pickle that refers to the class timezone
 
 _classes: dict[bytes, Any] = {}  # by their pickles
 
@@ -63,6 +66,24 @@ def _pickles(value: Any) -> bool:
     return True
 
 
+class _TimePickler:
+    """Pickles values that have times in UTC. For each such value, `pickle.dumps` would look up three classes and take the time
+    zone apart, which takes several times as long as the rest. These pickles start with fixed instructions that load the class
+    and the zone instead. They are ordinary pickles for whoever reads them."""
+
+    PRELUDE = b"\x80\x05cdatetime\ndatetime\n\x940cdatetime\ntimezone.utc\n\x940"  # PROTO, and twice GLOBAL, MEMOIZE, POP
+
+    def __init__(self) -> None:
+        self._parts: list[bytes] = []
+        self._pickler = pickle.Pickler(SimpleNamespace(write=self._parts.append), 5)
+        self._memo = {id(known): (index, known) for index, known in enumerate((datetime, timezone.utc))}
+
+    def dumps(self, value: Any, _protocol: int) -> bytes:
+        self._parts[:], self._pickler.memo = (self.PRELUDE,), self._memo
+        self._pickler.dump(value)
+        return b"".join(self._parts)
+
+
 class Pickled:
     """Encodes values of any type: strings as they are, and everything else as a pickle. The held form of a value is immutable."""
 
@@ -71,16 +92,23 @@ class Pickled:
     def __init__(self, origin: str) -> None:
         self._origin = origin  # the operator that emits the values
         self._references: dict[type, bytes] = {}  # the pickle of each class that has only fields, else empty
+        self._dumps: Callable[[Any, int], bytes] = self._first_dumps
+
+    def _first_dumps(self, value: Any, protocol: int) -> bytes:
+        """Pickles the first value, and chooses by that value how the others are pickled."""
+        data = pickle.dumps(value, protocol)
+        self._dumps = _TimePickler().dumps if ZONE in data else pickle.dumps
+        return data
 
     def hold_all(self, values: list[Any]) -> list[Any]:
         kinds = set(map(type, values))
         if kinds == {str} and "".join(values).isascii():
             return values
         if len(kinds) == 1 and (reference := self._reference(values[0])):
-            return [pickle.dumps((reference, value.__dict__), 5) + FIELDS for value in values]
+            return [self._dumps((reference, value.__dict__), 5) + FIELDS for value in values]
         if len(kinds) == 1 and kinds != {str}:
             with contextlib.suppress(Exception):  # `hold` says what is wrong
-                return list(map(pickle.dumps, values, repeat(5)))
+                return [self._dumps(values[0], 5), *map(self._dumps, values[1:], repeat(5))]
         return list(map(self.hold, values))
 
     def hold(self, value: Any) -> Any:
@@ -91,9 +119,9 @@ class Pickled:
             except UnicodeEncodeError:
                 pass  # a lone surrogate, which a pickle can keep
         try:
-            if reference := self._reference(value):
-                return pickle.dumps((reference, value.__dict__), 5) + FIELDS
-            return pickle.dumps(value, 5)
+            if type(value) is not dict and (reference := self._reference(value)):
+                return self._dumps((reference, value.__dict__), 5) + FIELDS
+            return self._dumps(value, 5)
         except Exception as error:
             raise TypeError(
                 f"the output of operator {self._origin!r} goes to other subtasks, but a {type(value).__name__} cannot be pickled"

@@ -21,6 +21,7 @@ from .task import Task
 from .workingcopy import Missing
 
 WIDEST = 4  # the maximum size of a character in bytes
+SIZED = str, bytes  # the held forms whose length is about their size; the others are numbers
 BY_KEY = -1  # used instead of a subtask index
 WITHDRAWALS = 2048  # in a batch
 
@@ -51,15 +52,33 @@ class EdgeOutput(Output):
     def add(self, values: Sequence[Any], keys: Sequence[Any], targets: Sequence[int], size: int, came: Came) -> None:
         """Emits records, given their total size in bytes."""
         if self.rows and self._bytes + size > self._published.room:
-            self._ends.append(len(self.rows))
-            self._bytes = 0
-            self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail
+            self._end_batch()
         self.rows += values
         self._keys += keys
         self._targets += targets
         for column, more in zip(self._came, came):
             column += more
         self._bytes += size
+
+    def add_one(self, value: Any, key: Any, target: int | None, size: int, came: tuple[int, Any, int]) -> None:
+        """Emits one record. Its key and its target are None if the edge has none."""
+        if self.rows and self._bytes + size > self._published.room:
+            self._end_batch()
+        self.rows.append(value)
+        if key is not None:
+            self._keys.append(key)
+        if target is not None:
+            self._targets.append(target)
+        times, splits, offsets = self._came
+        times.append(came[0])
+        splits.append(came[1])
+        offsets.append(came[2])
+        self._bytes += size
+
+    def _end_batch(self) -> None:
+        self._ends.append(len(self.rows))
+        self._bytes = 0
+        self._inbox.put(None, "batch")  # the batch is sent after the current record, which may still fail
 
     def cut(self, length: int) -> None:
         if length < len(self.rows):
@@ -145,6 +164,9 @@ class EdgeStage(Stage):
             task.outputs.append(withdrawals)
             task.withdrawals.add(edge.from_uid, withdrawals.add)
         self.limits = task.published.limits
+        # The fields of a protobuf message are slow to read, and `each` needs these for every value.
+        self._from_uid, self._to_uid, self._key_bytes = edge.from_uid, edge.operator_uid, self.limits.key_bytes
+        self._value_bytes = self.limits.message_bytes - self.limits.key_bytes - RECORD_BYTES
         self.targets: Sequence[int] = ()
         self._ends: list[int] = [0]  # the cumulative size of the values
 
@@ -209,14 +231,15 @@ class EdgeStage(Stage):
 
     def each(self, value: Any) -> None:
         """Takes a value from the current record of another stage."""
-        uid = self._edge.from_uid
+        uid = self._from_uid
         try:
-            targets = [] if self._partitioner is None else [self._target(value)]
-            held = self._hold(value)
-            uid = self._edge.operator_uid
-            keys = [] if self.selector is None else [self._key(value)]
-            size = RECORD_BYTES + sum(_sizes([held])) + sum(_sizes(keys))
-            self.output.add([held], keys, targets, size, self.task.came())
+            target = None if self._partitioner is None else self._target(value)
+            held, key = self._hold(value), None
+            size, uid = RECORD_BYTES + (len(held) if type(held) in SIZED else 8), self._to_uid
+            if self.selector is not None:
+                key = self._key(value)
+                size += len(key) if type(key) in SIZED else 8
+            self.output.add_one(held, key, target, size, self.task.came())
         except USER_CODE as error:
             blame(error, uid)
             raise
@@ -232,7 +255,8 @@ class EdgeStage(Stage):
 
     def _key(self, value: Any) -> Any:
         key = self.operator.keys.one(self.selector(value))  # type: ignore[misc]
-        self._check_key(key)
+        if not (type(key) is str and len(key) <= self._key_bytes and key.isascii()):
+            self._check_key(key)
         return key
 
     def _check_key(self, key: Any) -> None:
@@ -248,12 +272,13 @@ class EdgeStage(Stage):
 
     def _hold(self, value: Any) -> Any:
         held = self._codec.hold(value)
-        self._check(held, value)
+        if type(held) in SIZED and len(held) * WIDEST > self._value_bytes:
+            self._check(held, value)
         return held
 
     def _check(self, held: Any, value: Any) -> None:
-        most = self.limits.message_bytes - self.limits.key_bytes - RECORD_BYTES
-        if type(held) in (str, bytes) and len(held) * WIDEST > most:
+        most = self._value_bytes
+        if type(held) in SIZED and len(held) * WIDEST > most:
             ((size,), _) = self._codec.pack([held])
             if size > most:
                 key = "" if self.selector is None else f" with the key {self.selector(value)!r:.100}"
@@ -295,9 +320,9 @@ class OriginStage(EdgeStage):
             blame(error, self._edge.from_uid)
             raise
         key, target = self._route(self.task.current_label())
-        self.output.add([held], [key], [target], RECORD_BYTES + sum(_sizes([held])), self.task.came())
+        self.output.add_one(held, key, target, RECORD_BYTES + sum(_sizes([held])), self.task.came())
 
 
 def _sizes(held: Sequence[Any]) -> list[int]:
     """Returns the approximate sizes of held values, counting each character as one byte."""
-    return list(map(len, held)) if held and type(held[0]) in (str, bytes) else [8] * len(held)
+    return list(map(len, held)) if held and type(held[0]) in SIZED else [8] * len(held)

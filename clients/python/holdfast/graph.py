@@ -130,7 +130,8 @@ class Node:
     def shares_results(self, task: Task) -> bool:
         """Reports whether results need no copy after a stage, because sinks and edges encode them immediately."""
         return task.reuses_objects or all(
-            node.function is None or (node.uid, given.number) in task.leaving for node, given in self.consumers
+            node.function is None or node.serves is not None or (node.uid, given.number) in task.leaving
+            for node, given in self.consumers
         )
 
     def key_class(self) -> Any:

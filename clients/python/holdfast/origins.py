@@ -111,6 +111,10 @@ class Origins:
         """Returns the timestamps of some records, as a column."""
         return self._part(self._all_times(), records)
 
+    def split(self, record: int) -> Any:
+        """Returns the number of a record's split, or the record's label."""
+        return self._all_splits()[self.first + record]
+
     def offset(self, record: int) -> int:
         return self._records[record].offset() if self._batch is None else self._all_offsets()[self.first + record]
 

@@ -23,7 +23,7 @@ from .functions import collected, instance
 from .functiontimes import FunctionTimes
 from .metrics import Registry
 from .operators import Operator
-from .origins import NOWHERE, REVISED, Came, Origins, Place
+from .origins import NOWHERE, REVISED, Origins, Place
 from .placement import placement
 from .samples import Samples
 from .schemas import NO_VALUE, WithGaps
@@ -267,19 +267,18 @@ class Task:
         at = end - length_hint(left) - 1
         return records[at] if 0 <= at < len(records) else None
 
-    def came(self) -> Came:
-        """Returns the origin of the current record. If several are processed together, it has the first one's time and no origin.
-        """
+    def came(self) -> tuple[int, Any, int]:
+        """Returns the time, the split and the offset of the current value. If several records are processed together, it has the
+        first one's time and no origin."""
         index, label = self.in_hand(), self.label
         if label is not None and label is not PLAIN:
-            return Came([self.timestamp() or 0], [REVISED if label.stamp is None else label], [0])
+            return self.timestamp() or 0, REVISED if label.stamp is None else label, 0
         if index is None:
-            return Came([self.at or 0], [NOWHERE], [0])
-        came = self.origins.came((index,))
-        times = came.times if self.at is None else [self.at]
+            return self.at or 0, NOWHERE, 0
+        time = self.origins.time(index) if self.at is None else self.at
         if self.several or label is PLAIN and self.origins.label(index):
-            return Came(times, [NOWHERE], [0])
-        return Came(times, came.splits, came.offsets)
+            return time, NOWHERE, 0
+        return time, self.origins.split(index), self.origins.offset(index)
 
     def current_label(self) -> Label | None:
         """Returns the label of the current value, if it follows from a provisional or revised result."""

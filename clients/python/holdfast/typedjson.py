@@ -8,7 +8,7 @@ import logging
 import typing
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
-from datetime import datetime, time
+from datetime import date, datetime, time, timezone
 from enum import Enum
 from functools import partial
 from types import NoneType
@@ -24,6 +24,8 @@ log = logging.getLogger("holdfast")
 MISFITS = 100  # how many values may mismatch their annotations before msgspec is bypassed
 SHAPES = 1000  # the maximum number of remembered shapes
 NO_LISTS = (str, bytes, bytearray, Mapping)  # although they can be iterated over
+TIME_HINTS: dict[type, tuple[Any, ...]] = {kind: (kind, kind | None) for kind in (date, datetime)}
+PLAIN_ZONES = timezone.utc, None
 _SCALARS = (str, int, float, bytes, type(None))
 
 
@@ -56,7 +58,8 @@ class TypedJson:
         if any(known.constructs for known in self._known.values()):  # msgspec would not call their __init__
             self._decode = self._decode_slowly
         self._bare = self._known.get(type_) if isinstance(type_, type) and is_bare(type_) else None
-        self._shapes: set[tuple[type, ...]] = set()  # the field types with which values are known to round-trip
+        # the field types with which values are known to round-trip, each with the indexes of its datetimes
+        self._shapes: dict[tuple[type, ...], list[int]] = {}
 
     def _rename(self, renamed: Mapping[str, str]) -> list[bytes]:
         """Looks up the classes that have the fields, and returns the old names as JSON has them. Only extended JSON has names of
@@ -76,11 +79,16 @@ class TypedJson:
         try:
             text, shape = self._encode(value), None
             if (bare := self._bare) is not None and type(value) is bare.kind:
-                shape = tuple(map(type, bare.values(value)))
+                shape = tuple(map(type, fields := bare.values(value)))
                 if len(getattr(value, "__dict__", shape)) != len(shape) or float in shape and b"null" in text:
                     shape = None  # it has extra attributes, or perhaps NaN
-                elif shape in self._shapes:
-                    return text
+                elif (times := self._shapes.get(shape)) is not None:
+                    for index in times:
+                        if fields[index].tzinfo not in PLAIN_ZONES:
+                            break
+                    else:
+                        return text
+                    shape = None  # it is known already
             if self._comes_back(text, value):
                 if shape is not None:
                     self._note_shape(shape, text)
@@ -103,12 +111,16 @@ class TypedJson:
         return text
 
     def _note_shape(self, shape: tuple[type, ...], text: bytes) -> None:
-        """Records the field types of a value that has round-tripped. If each field is a number, a string or None as declared, and
-        all fields were written, later values with the same types need no comparison."""
+        """Records the field types of a value that has round-tripped. If each field is a number, a string, a date, a datetime or
+        None as declared, and all fields were written, later values with the same types need no comparison. Their datetimes must
+        be naive or in UTC."""
         known: Any = self._bare
-        declared = all(kind is NoneType or kind in known.simple.get(name, ()) for name, kind in zip(known.fields, shape))
+        declared = all(
+            kind is NoneType or kind in known.simple.get(name, ()) or known.hints.get(name) in TIME_HINTS.get(kind, ())
+            for name, kind in zip(known.fields, shape)
+        )
         if declared and len(self._shapes) < SHAPES and loads(text).keys() == known.fields.keys():
-            self._shapes.add(shape)
+            self._shapes[shape] = [index for index, kind in enumerate(shape) if kind is datetime]
 
     def _comes_back(self, text: bytes, value: Any) -> bool:
         self._tries = True
