@@ -23,6 +23,10 @@ test: check ## its own tests, four at a time; the conformance kit has those of t
 bench: $(VENV) ## what a record costs a counter, on an idle machine
 	$(PYTHON) scripts/bench.py
 
+.PHONY: bench-joins
+bench-joins: $(VENV) ## whether a record costs a join more when its keys hold ten times as much; needs make build
+	PATH=$(abspath $(TOP))/bin:$$PATH $(PYTHON) scripts/bench_joins.py $(RECORDS)
+
 .PHONY: bench-pyflink
 bench-pyflink: $(VENV) $(FLINK) ## the same beside PyFlink, which it installs; needs Java 17, Maven, and make build
 	$(PYTHON) scripts/bench_pyflink.py $(FLINK) $(dir $(FLINK))bin/python $(RECORDS)

@@ -42,7 +42,7 @@ class Builtin(Function):
         """Reports whether the operator needs the values themselves, and not only their keys and times."""
         return True
 
-    def combiner(self) -> Callable[..., bool] | None:
+    def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
         """Returns a function that handles many values at once (see `stages.Combine`), or None if values must be handled one by
         one.
         """

@@ -17,7 +17,7 @@ from .exactjson import ExactJson, Unkept
 from .typedjson import TypedJson
 from .typewalk import parts, same
 
-_INT64, _FLOAT64, _LENGTH = struct.Struct("<q"), struct.Struct("<d"), struct.Struct("<I")
+_INT64, _FLOAT64, LENGTH = struct.Struct("<q"), struct.Struct("<d"), struct.Struct("<I")
 UNTYPED = (None, dict, list, object, Any)
 
 log = logging.getLogger("holdfast")
@@ -179,12 +179,12 @@ def _message(type_: Any, state: str) -> Codec:
 
 def chunk(value: bytes) -> bytes:
     """Encodes a part of a list or a map as its length followed by its bytes."""
-    return _LENGTH.pack(len(value)) + value
+    return LENGTH.pack(len(value)) + value
 
 
 def chunked(values: Iterable[bytes]) -> bytes:
     """Encodes several such parts, one after another."""
-    pack = _LENGTH.pack
+    pack = LENGTH.pack
     return b"".join([pack(len(value)) + value for value in values])
 
 
@@ -197,7 +197,7 @@ def chunks(data: bytes, timed: bool, parts: int) -> list[tuple[Any, ...]]:
         if timed:
             cell, at = [_INT64.unpack_from(data, at)[0]], at + 8
         for _ in range(parts):
-            end = at + 4 + _LENGTH.unpack_from(data, at)[0]
+            end = at + 4 + LENGTH.unpack_from(data, at)[0]
             if end > len(data):
                 raise ValueError("the stored list or map is damaged: an element extends beyond its end")
             cell.append(data[at + 4 : end])

@@ -619,7 +619,8 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
             task.stages.append(stage)
             stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
             if isinstance(opened, Builtin):
-                stage.combine, stage.reads_values = task.function_times.marked(opened.combiner(), node.uid), opened.reads_values()
+                stage.combine = task.function_times.marked(opened.combiner(given.argument), node.uid)
+                stage.reads_values = opened.reads_values()
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         return stage.collect if behind is None else stage.each

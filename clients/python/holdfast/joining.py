@@ -14,7 +14,7 @@ from .errors import StateError
 from .failures import Unit
 from .functions import OutputTag, RuntimeContext, default_name
 from .provisional import Input, Inputs, Results
-from .stamps import Label
+from .stamps import PLAIN, Label
 from .totals import moment
 
 LEFT_SIDE, RIGHT_SIDE = 0, 1  # the first byte of a provisional input
@@ -74,24 +74,35 @@ class Joining(Builtin):
     def _open_states(self, runtime_context: RuntimeContext) -> None:
         raise NotImplementedError
 
-    def _joined(self, left: Any, right: Any, time: int, again: bool = False) -> None:
-        """Joins one pair, as a unit. `again` is set if one of the values is also in other pairs, so the function gets copies."""
-        if again or self._task.tolerance is not None:
-            self._run(self._operator, self._describe, self._pair_of_copies, left, right, time)
-        else:
-            self._run(self._operator, self._describe, self._pair, left, right, time)
+    def _joined(self, left: Any, right: Any, time: int) -> None:
+        """Joins one pair, as a unit. The function gets copies if the unit may be tried again or become a dead letter."""
+        pair = self._pair if self._task.tolerance is None else self._pair_of_copies
+        self._run(self._operator, self._describe, pair, left, right, time)
 
-    def _joined_with(self, label: Label, left: Any, right: Any, time: int, again: bool = False) -> None:
+    def _joined_with(self, label: Label, left: Any, right: Any, time: int) -> None:
         """Like `_joined`, with a label that replaces the label of the current record."""
         task = self._task
         before, task.label = task.label, label
         try:
-            self._joined(left, right, time, again)
+            self._joined(left, right, time)
+        finally:
+            task.label = before
+
+    def _joined_all(self, lefts: Iterable[Any], rights: Iterable[Any], time: int) -> None:
+        """Joins pairs of one time that share no value and whose results are final, each as a unit."""
+        task, run, operator, describe = self._task, self._run, self._operator, self._describe
+        pair = self._pair if task.tolerance is None else self._pair_of_copies
+        before, task.label = task.label, PLAIN
+        try:
+            for left, right in zip(lefts, rights):
+                run(operator, describe, pair, left, right, time)
         finally:
             task.label = before
 
     def _pair(self, left: Any, right: Any, time: int) -> None:
-        self._put_out(self._join.results(left, right), time)
+        result = self._join.function(left, right)
+        if result is not None:
+            self._put_out(result if type(result) is GeneratorType else (result,), time)
 
     def _pair_of_copies(self, left: Any, right: Any, time: int) -> None:
         self._pair(self._fresh(left), self._fresh(right), time)

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from itertools import groupby
+from operator import itemgetter
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -16,6 +19,7 @@ from .stamps import PLAIN, REVISION, Label, Place, Stamp
 from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
 from .totals import moment
 from .windowstate import SIDES, SIGN, Values, wrapped_sides
+from .workingcopy import Entry
 
 FIRST, (LEFT, RIGHT) = BEGIN_OF_TIME, SIDES
 FLAGGED = SIGN  # marks a revision in a table join, or a joined value in an as-of join
@@ -101,13 +105,14 @@ class IntervalJoin(Joining):
             self._note_behind(time, "left values that were emitted without a partner")
         labeled = label is not None or replacing or self._inputs.exist and results.stamps
         for at, other_number, other in others:
-            left, right = (value, other) if side == 0 else (other, value)
+            mine = self._fresh(value) if len(others) > 1 else value  # the others are copies already
+            left, right = (mine, other) if side == 0 else (other, mine)
             if not labeled:
-                self._joined(left, right, max(time, at), len(others) > 1)
+                self._joined(left, right, max(time, at))
                 continue
             place = (time, number, at, other_number) if side == 0 else (at, other_number, time, number)
             own = self._label_of(place, label is not None and label.revision, (at, other_number) in replacing)
-            self._joined_with(own, left, right, max(time, at), len(others) > 1)
+            self._joined_with(own, left, right, max(time, at))
         if results.stale:
             results.end()
 
@@ -216,9 +221,11 @@ class TableJoin(Joining):
         self._misses: set[Any] = set()  # recent keys whose values found no row, used only for a warning
         self._former_waiting = Values(self._operator.former_state, value_type, "waiting")
         self._former_row = self._operator.former_state(ValueStateDescriptor("row", row_type))
+        self._has_former = self._former_row is not None or self._former_waiting.exists()
 
     def process_element1(self, value: Any) -> None:
-        self._convert()
+        if self._has_former:
+            self._convert()
         if self._time.loading:
             self._wait(value, self._time.timestamp(), self._label(1))
             self._time.set_timer(TimeDomain.EVENT_TIME, PENDING, "")
@@ -314,7 +321,7 @@ class TableJoinAsOf(Joining):
         (value_type, row_type), declare, former = self._join.types, runtime_context.get_map_state, self._operator.former_state
         self._waiting = Values(declare, value_type, LEFT)
         versions = list if row_type in UNTYPED else list[row_type]  # type: ignore[valid-type]
-        self._rows = Values(declare, versions, RIGHT)  # each version is a list of one row, or empty after a deletion
+        self._rows = Values(declare, versions, RIGHT, optional=True)  # the versions of the row; a deletion has no row
         self._former_waiting = Values(former, value_type, "waiting")
         self._former_rows, self._former_deleted = Values(former, row_type, "rows"), Values(former, bool, "deleted")
         self._has_former = any(values.exists() for values in (self._former_waiting, self._former_rows, self._former_deleted))
@@ -327,8 +334,7 @@ class TableJoinAsOf(Joining):
             return
         if time <= self._time.data_time or admitted.late:
             return self._late(value, time, "the table row for its time may already be discarded")
-        number = self._waiting.next_number(time)
-        self._waiting.add(time, number, value)
+        number = self._waiting.append(time, value)
         if admitted.provisional:
             self._inputs.keep(admitted, stored_at(LEFT_SIDE, number))
         self._wake(time, reached)
@@ -339,6 +345,24 @@ class TableJoinAsOf(Joining):
             self._note_behind(time, "results that were made with older rows")
         if self._results.stale:
             self._results.end()
+
+    def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
+        return self._take_many if argument == 1 and not self._has_former else None
+
+    def _take_many(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
+        """Stores values that are all ahead of the watermark. The values of one key and time share a search and a timer."""
+        reached = self._time.reached
+        if min(times) <= reached or not self._task.copy.divides or (held := self._waiting.hold_all(values)) is None:
+            return False
+        runs: defaultdict[tuple[Entry, int], list[Any]] = defaultdict(list)
+        for place, cell in zip(zip(entries, times), held):
+            runs[place].append(cell)
+        operator = self._operator
+        for (entry, time), cells in runs.items():
+            operator.key, operator.tables[0].current = entry.key, entry
+            self._waiting.extend(time, cells)
+            self._wake(time, reached)
+        return True
 
     def _admit(self, label: Label, time: int) -> Admission:
         """Classifies the current value, and withdraws its earlier versions."""
@@ -412,22 +436,31 @@ class TableJoinAsOf(Joining):
             self._reach(timestamp)
         elif not is_input_timer(domain, name):
             time = int(name.partition(":")[2])
-            self._join_all(time, time, again=name.startswith(REVISE))
+            self._join_all(time, again=name.startswith(REVISE))
         if self._results.stale:
             self._results.end()
 
     def _reach(self, time: int) -> None:
         """Joins the values with one timestamp. If data time has passed it, discards everything that later values do not need."""
         if time > self._time.data_time:
-            self._join_all(time, time)
+            self._join_all(time)
             self._time.set_timer(DATA_TIME, time, "")
         else:
-            self._join_all(FIRST, time)
+            for at, taken in groupby(self._waiting.take(FIRST, time + 1), itemgetter(0)):
+                self._join_finally(at, [item for item in taken if item[1] < FLAGGED])
             self._give_up(time)
 
-    def _join_all(self, first: int, last: int, again: bool = False) -> None:
-        """Joins the waiting values in a range of time. With `again`, it also joins those that have already been joined."""
-        for time, number, value in self._waiting.items(first, last + 1):
+    def _join_finally(self, time: int, items: list[tuple[int, int, Any]]) -> None:
+        """Emits the first results of values that have left the state, and that share a time and therefore a row."""
+        if self._results.may_change(time):
+            for _, number, value in items:
+                self._put(time, number, value, False)
+        elif items and ((rows := self._rows.latest(time + 1, len(items)))[0] is not None or self._join.left):
+            self._joined_all(map(itemgetter(2), items), rows, time)
+
+    def _join_all(self, time: int, again: bool = False) -> None:
+        """Joins the waiting values of a time. With `again`, it also joins those that have already been joined."""
+        for _, number, value in self._waiting.items(time, time + 1):
             if number < FLAGGED:
                 self._join_one(time, number, value, again)
                 continue
@@ -456,13 +489,12 @@ class TableJoinAsOf(Joining):
         return True
 
     def _row_at(self, time: int) -> Any:
-        version = self._rows.last_place(time + 1)
-        return None if version is None else next(iter(self._rows.get(*version)), None)
+        return self._rows.latest(time + 1)[0]
 
     def _give_up(self, horizon: int) -> None:
         """Discards all versions of the row up to a time, except the newest. It discards the newest too if that is a deletion."""
         if (newest := self._rows.last_place(horizon + 1)) is not None:
-            self._rows.remove(FIRST, newest[0] if self._rows.get(*newest) else newest[0] + 1)
+            self._rows.remove(FIRST, newest[0] + 1 if self._rows.get(*newest) is None else newest[0])
 
     def _convert(self) -> None:
         """Moves the key's data from the states of earlier releases to the current states."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import repeat
 from typing import Any, Generic, TypeVar
 
 from .codec import Codec
@@ -441,16 +442,44 @@ class MapState(State, Generic[K, V]):
             held = self._table.current.value = OrderedMap(entries)
         return held
 
-    def _remove_between(self, first: bytes, end: bytes) -> None:
-        """Removes the entries in a range of encoded keys that includes its start and excludes its end."""
-        held = self._ordered()
-        if keys := held.between(first, end):
-            change = self._table.change(self._table.current)
-            if self._table.undo is not None:
-                for key in keys:
-                    self._table.undo.changing(key, held, change)
-            held.cut(first, end)
-            change.update(dict.fromkeys(keys))
+    def _insert_run(self, keys: list[bytes], held: list[Any]) -> None:
+        """Adds held values under ascending encoded keys, between which the map has no other key. The state must have no TTL.
+
+        In place of a time, the cell of an entry that the node does not have holds the generation that will send the entry."""
+        table, ordered = self._table, self._ordered()
+        if ordered is NO_ENTRIES:
+            ordered = table.current.value = OrderedMap({})
+        change = table.change(table.current)
+        if table.undo is not None:
+            for key in keys:
+                table.undo.changing(key, ordered, change)
+        ordered.insert_run(keys, zip(repeat(table.generation if change.keys().isdisjoint(keys) else 0), held))
+        change.update(zip(keys, held))
+        if not self._copy.divides:
+            self._grown(held, sum(map(len, keys)))
+
+    def _remove_between(self, first: bytes, end: bytes) -> tuple[list[bytes], list[Any]]:
+        """Removes the entries in a range of encoded keys that includes its start and excludes its end, and returns their keys and
+        cells. The node never hears of an entry that `_insert_run` has added since the last flush."""
+        table, ordered = self._table, self._ordered()
+        if not (keys := ordered.between(first, end)):
+            return [], []
+        if len(keys) == len(ordered):
+            self.clear()
+            return keys, list(map(ordered.__getitem__, keys))
+        change, generation = table.change(table.current), table.generation
+        if table.undo is not None:
+            for key in keys:
+                table.undo.changing(key, ordered, change)
+        cells = ordered.cut(keys)
+        for key, cell in zip(keys, cells):
+            if cell[0] == generation:
+                del change[key]
+            else:
+                change[key] = None
+        if not change:
+            change[keys[0]] = None  # a changed value needs at least one operation
+        return keys, cells
 
     def _to_bytes(self, value: V) -> bytes:
         """Encodes a value as an entry would store it."""

@@ -190,7 +190,7 @@ class WindowOperator(Builtin):
     def reads_values(self) -> bool:
         return not self._accumulators.only_counts or self.late_tag is not None
 
-    def combiner(self) -> Callable[..., bool] | None:
+    def combiner(self, argument: int = 0) -> Callable[..., bool] | None:
         plain = self._event and not self._plan.early and len(self._operator.tables) == 1 and self._accumulators.combines
         return self._combine if plain else None
 

@@ -5,18 +5,23 @@ from __future__ import annotations
 
 import dataclasses
 import struct
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from itertools import repeat
+from operator import itemgetter
+from types import NoneType
 from typing import Any
 
 from msgspec.msgpack import decode
 
 from .codec import Codec, same
+from .decoded import Decoded
 from .descriptors import MapStateDescriptor, StateDescriptor
-from .errors import StateError
+from .errors import USER_CODE, StateError
 from .state import MapState
 from .workingcopy import Table, WorkingCopy
 
 _PLACE = struct.Struct(">QQ")
+_HELD = itemgetter(1)  # of a map's cell
 SIGN = 1 << 63
 SLICE, SESSION, BLOCK = 1, 2, 4  # the kinds of parts, by the count of numbers before their accumulators
 NUMBERS = {"int64": "q", "float64": "d"}  # accumulators that need no length, as struct names them
@@ -144,29 +149,55 @@ class Values:
     """Stores the values of a key as entries of a map, ordered by time and then by number. Without a type, each value is wrapped
     in a list, because None would mean no entry."""
 
-    def __init__(self, declare: Declare, type_: Any, name: str = "window-values") -> None:
+    def __init__(self, declare: Declare, type_: Any, name: str = "window-values", optional: bool = False) -> None:
+        """With `optional`, a value is written as a list of one element or of none, and is read as that element or as None."""
         self._map = declare(MapStateDescriptor(name, type_, key_type=bytes))
         self._typed = type_ is not None
+        if self._map is None:
+            return
+        give = self._map._table.kind.codec.give
+        self._give: Callable[[Any], Any] = self._map._give
+        if optional or not self._typed:
+            self._give = Decoded(lambda held: (give(held) or (None,))[0]).give
 
     def exists(self) -> bool:
         """Reports whether the job has the state: one that only earlier releases wrote may be missing."""
         return self._map is not None
 
-    def append(self, time: int, value: Any, first: int = 0) -> int:
-        """Adds a value after the others with the same time, and returns its number. Numbers start at `first`, which is 0 or SIGN.
-        """
-        last = self._map._ordered().last(_place(time, first), _place(time, first + SIGN - 1))
-        number = first if last is None else _time_and_number(last)[1] + 1
-        self.add(time, number, value)
+    def hold(self, value: Any) -> Any:
+        """Returns a value in the form in which the state holds it. A typed value must not be None."""
+        return self._map._hold(value) if self._typed else _wrapped(self._map._hold, value)
+
+    def hold_all(self, values: list[Any]) -> list[Any] | None:
+        """Returns the held forms of many values, or None if one of them cannot be stored."""
+        if self._typed and NoneType in set(map(type, values)):
+            return None
+        try:
+            return list(map(self._map._hold if self._typed else self.hold, values))
+        except USER_CODE:
+            return None
+
+    def append(self, time: int, value: Any, flag: int = 0) -> int:
+        """Adds a value after the others with the same time, and returns its number. `flag` is 0 or SIGN, and is added to it."""
+        number = self._next_number(time) + flag
+        if value is not None or not self._typed:
+            self._map._insert_run([_place(time, number)], [self.hold(value)])
         return number
 
-    def next_number(self, time: int) -> int:
-        """Returns a number that no value of a time has, with or without SIGN."""
-        ordered = self._map._ordered()
-        if ordered.last(_place(time), _place(time + 1)) is None:
+    def extend(self, time: int, held: list[Any]) -> None:
+        """Like `append`, for many held values of one time."""
+        first = self._next_number(time)
+        self._map._insert_run(list(map(_PLACE.pack, repeat(time + SIGN), range(first, first + len(held)))), held)
+
+    def _next_number(self, time: int) -> int:
+        """Returns a number above those of all values of a time, with or without SIGN."""
+        ordered, start = self._map._ordered(), _place(time)
+        if (last := ordered.last(start, _place(time + 1))) is None:
             return 0
-        lasts = ordered.last(_place(time), _place(time, SIGN)), ordered.last(_place(time, SIGN), _place(time + 1))
-        return max((_time_and_number(last)[1] % SIGN + 1 for last in lasts if last is not None), default=0)
+        number: int = _PLACE.unpack(last)[1]
+        if number >= SIGN and (last := ordered.last(start, _place(time, SIGN))) is not None:
+            number = max(number - SIGN, _PLACE.unpack(last)[1])
+        return number % SIGN + 1
 
     def add(self, time: int, number: int, value: Any) -> None:
         """Adds a value. `number` distinguishes it from others with the same time."""
@@ -196,22 +227,39 @@ class Values:
         return list(map(_time_and_number, self._map._ordered().between(_place(start), _place(end))))
 
     def get(self, time: int, number: int) -> Any:
-        value: Any = self._map.get(_place(time, number))
-        return value if self._typed else value[0]
+        cell = self._map._ordered().get(_place(time, number))
+        return None if cell is None else self._decoded([cell])[0]
+
+    def _decoded(self, cells: Iterable[tuple[int, Any]]) -> list[Any]:
+        try:
+            return list(map(self._give, map(_HELD, cells)))
+        except StateError as error:
+            raise self._map._at_key(error) from error.__cause__
+
+    def _items(self, keys: list[bytes], cells: Iterable[tuple[int, Any]]) -> list[tuple[int, int, Any]]:
+        return [(time - SIGN, number, value) for (time, number), value in zip(map(_PLACE.unpack, keys), self._decoded(cells))]
 
     def items(self, start: int, end: int) -> list[tuple[int, int, Any]]:
         """Returns the values in a half-open range of time, with their times and numbers."""
-        found, get = [], self._map.get
-        for key in self._map._ordered().between(_place(start), _place(end)):
-            (time, number), value = _PLACE.unpack(key), get(key)
-            found.append((time - SIGN, number, value if self._typed else value[0]))  # type: ignore[index]
-        return found
+        ordered = self._map._ordered()
+        keys = ordered.between(_place(start), _place(end))
+        return self._items(keys, map(ordered.__getitem__, keys)) if keys else []
+
+    def take(self, start: int, end: int) -> list[tuple[int, int, Any]]:
+        """Like `items`, but also removes the values."""
+        return self._items(*self._map._remove_between(_place(start), _place(end)))
+
+    def latest(self, end: int, count: int = 1) -> list[Any]:
+        """Returns `count` copies of the latest value before some time, or Nones if there is no such value."""
+        ordered = self._map._ordered()
+        key = ordered.last(b"", _place(end))
+        return [None] * count if key is None else self._decoded(repeat(ordered[key], count))
 
     def between(self, start: int, end: int, by_number: bool = False, aside: Sequence[tuple[int, Any]] = ()) -> list[Any]:
         """Returns only the values in that range, ordered by time or by number. `aside` holds further values with their times."""
         if not (by_number or aside):
-            held: list[Any] = list(map(self._map.get, self._map._ordered().between(_place(start), _place(end))))
-            return held if self._typed else [value[0] for value in held]
+            ordered = self._map._ordered()
+            return self._decoded(map(ordered.__getitem__, ordered.between(_place(start), _place(end))))
         places = self.places(start, end)
         if by_number:
             places.sort(key=lambda place: place[1])
@@ -236,14 +284,12 @@ class Values:
         self._map._remove_between(_place(start), _place(end))
 
     def remove_one(self, time: int, number: int) -> None:
-        self._map.remove(_place(time, number))
+        if (place := _place(time, number)) in self._map._ordered():
+            self._map._remove_between(place, place + b"\0")
 
     def take_all(self) -> list[tuple[int, int, Any]]:
         """Removes all values, and returns them with their times and numbers."""
-        found = self.items(-SIGN, SIGN)
-        if found:
-            self._map.clear()
-        return found
+        return self.take(-SIGN, SIGN)
 
 
 def _wrapped(call: Callable[..., Any], value: Any, *before: Any) -> Any:

@@ -7,14 +7,13 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, chain, islice
-from operator import itemgetter
 from typing import Any
 
 import msgspec
 
 from ._proto import cluster_pb2 as cluster
 from ._proto import operator_pb2 as pb
-from .codec import Codec, chunk, chunked, chunks, same, split
+from .codec import LENGTH, Codec, chunk, chunked, chunks, same, split
 from .divided import DividedList, DividedMap, Pages
 from .errors import StateError, TooLargeError
 from .keys import Keys
@@ -166,28 +165,29 @@ class Entries(Parts):
         return self._size({key: value for key, (_, value) in (held or {}).items()})
 
     def operations(self, replaced: bool, parts: dict[bytes, Any]) -> Iterator[tuple[int, bytes]]:
-        removed, put = bytearray(), bytearray()
-        for key, value in sorted(parts.items(), key=itemgetter(0)):
-            if value is not None:
-                entry = chunk(key) + chunk(self.codec.encode(value))
-                if put and len(put) + len(entry) > self.most:
-                    yield PUT if replaced else MAP_PUT, bytes(put)
-                    replaced, put = False, bytearray()
-                put += entry
-            elif not replaced:
-                removed += chunk(key)
-                if len(removed) >= REMOVED_BYTES:
-                    yield MAP_DELETE, bytes(removed)
-                    removed.clear()
-        if removed:
-            yield MAP_DELETE, bytes(removed)
-        if put:
-            yield PUT if replaced else MAP_PUT, bytes(put)
-        elif replaced:
+        keys, encode, length = sorted(parts), self.codec.encode, LENGTH.pack
+        kept = [key for key in keys if parts[key] is not None]
+        if not replaced and len(kept) < len(keys):
+            for operand in _operands([length(len(key)) + key for key in keys if parts[key] is None], REMOVED_BYTES):
+                yield MAP_DELETE, operand
+        cells = zip(kept, map(parts.__getitem__, kept) if encode is same else map(encode, map(parts.__getitem__, kept)))
+        for operand in _operands([length(len(key)) + key + length(len(cell)) + cell for key, cell in cells], self.most):
+            yield PUT if replaced else MAP_PUT, operand
+            replaced = False
+        if replaced:
             yield DELETE, b""
 
     def parts(self, cell: bytes) -> dict[bytes, tuple[int, Any]]:
         return {key: (at, self.codec.decode(value)) for at, key, value in chunks(cell, self.timed, 2)}
+
+
+def _operands(parts: list[bytes], most: int) -> Iterator[bytes]:
+    """Joins parts into operands of at most `most` bytes. A larger part is an operand of its own."""
+    ends, first = [0, *accumulate(map(len, parts))], 0
+    while first < len(parts):
+        end = max(bisect_right(ends, ends[first] + most) - 1, first + 1)
+        yield b"".join(parts[first:end])
+        first = end
 
 
 class Table:

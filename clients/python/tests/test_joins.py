@@ -144,17 +144,24 @@ def test_a_record_looks_only_at_its_interval(monkeypatch):
     assert n <= sum(sorts) <= 3 * n
 
 
-@pytest.mark.parametrize("moves_per_sort", [0, 4096])
-def test_ordered_map_follows_its_changes(moves_per_sort, monkeypatch):
-    monkeypatch.setattr("holdfast.orderedmap.LONG", 0)
-    monkeypatch.setattr("holdfast.orderedmap.MOVES_PER_SORT", moves_per_sort)
-    rng, plain = random.Random(1), {}
+@pytest.mark.parametrize("block", [2, 6, 1024])
+def test_ordered_map_follows_its_changes_and_moves_only_one_block(block, monkeypatch):
+    monkeypatch.setattr("holdfast.orderedmap.BLOCK", block)
+    rng, plain = random.Random(1), {bytes([key]): 0 for key in range(0, 80, 3)}
     ordered = OrderedMap(plain)
-    for step in range(2000):
-        key, first_key, end = (bytes([rng.randrange(40)]) for _ in range(3))
-        if rng.random() < 0.5:
+    for step in range(6000):
+        key, first_key, end = (bytes([rng.randrange(80)]) for _ in range(3))
+        run, choice = [bytes([key[0] + i]) for i in range(rng.randint(1, 9))], rng.random()
+        if choice < 0.4:
             plain[key] = ordered[key] = step
-        else:
+        elif choice < 0.7:
             assert ordered.pop(key) == plain.pop(key, None)
+        elif choice < 0.9 and plain.keys().isdisjoint(run):
+            ordered.insert_run(run, [step] * len(run))
+            plain |= dict.fromkeys(run, step)
+        elif choice > 0.9 and (keys := ordered.between(run[0], run[-1] if step % 4 else end)):
+            assert ordered.cut(keys) == list(map(plain.pop, keys))
         wanted = sorted(key for key in plain if first_key <= key < end)
         assert (ordered.between(first_key, end), ordered.last(first_key, end)) == (wanted, wanted[-1] if wanted else None)
+        assert ordered.first(first_key) == min((key for key in plain if key >= first_key), default=None)
+        assert ordered == plain and max(map(len, ordered._blocks)) <= block

@@ -12,7 +12,6 @@ from holdfast import (
     TumblingEventTimeWindows,
     flow,
 )
-from holdfast.orderedmap import OrderedMap
 from holdfast.testing import StreamTest
 from holdfast.windowoperators import WindowOperator
 
@@ -263,17 +262,3 @@ def test_many_provisional_inputs_make_early_results_rarer(monkeypatch):
     assert test.standing() == [600]
     test.end()
     assert test.standing() == [600]
-
-
-def test_provisional_inputs_are_not_kept_in_order_one_by_one(monkeypatch):
-    monkeypatch.setattr("holdfast.orderedmap.LONG", 0)
-    monkeypatch.setattr("holdfast.orderedmap.MOVES_PER_SORT", 4)
-    moved, note = [], OrderedMap._note_moved
-    monkeypatch.setattr(OrderedMap, "_note_moved", lambda self, keys: (moved.append(keys), note(self, keys)))
-    test = StreamTest(lambda words: counts(words, early_results=1000).window_all(MINUTES).sum(lambda row: row[3]))
-    for _ in range(2):
-        test.send(*range(300), at=0)
-        test.pass_time(1000)
-    test.end()
-    assert test.standing() == [600]
-    assert 0 < sum(moved) < 20 * 300
