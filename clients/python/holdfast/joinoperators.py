@@ -288,8 +288,11 @@ class TableJoin(Joining):
                 self._inputs.forget(withdrawn)
                 self._row.remove(True)
             return
-        for time, number, value in self._waiting.take_all():
+        for time, number, value in self._waiting.take_some():
             self._release(REVISION if number >= FLAGGED else PLAIN, value, time)
+        if self._waiting.first_time() is not None:  # between two timers the output can leave, and a checkpoint can be cut
+            self._time.set_timer(TimeDomain.EVENT_TIME, PENDING, "")
+            return
         waiting = self._inputs.between(FIRST, END_OF_TIME - 1)
         self._inputs.forget(waiting)
         for kept in waiting:

@@ -89,6 +89,10 @@ class OrderedMap(dict[bytes, Any]):
         self._drop_if_empty(index)
         return list(map(super().pop, keys))
 
+    def end_of_first_block(self) -> bytes | None:
+        """Returns a key that at least one key and at most BLOCK keys are below, or None if the map has only one block."""
+        return self._bounds[0] if self._bounds else None
+
     def first(self, first: bytes) -> bytes | None:
         """Returns the first key at or after the given one."""
         block = self._blocks[index := bisect_right(self._bounds, first)]

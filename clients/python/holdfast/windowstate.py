@@ -249,6 +249,11 @@ class Values:
         """Like `items`, but also removes the values."""
         return self._items(*self._map._remove_between(_place(start), _place(end)))
 
+    def take_some(self) -> list[tuple[int, int, Any]]:
+        """Like `take`, for a bounded number of the earliest values."""
+        end = self._map._ordered().end_of_first_block()
+        return self._items(*self._map._remove_between(b"", end or _place(SIGN)))
+
     def latest(self, end: int, count: int = 1) -> list[Any]:
         """Returns `count` copies of the latest value before some time, or Nones if there is no such value."""
         ordered = self._map._ordered()

@@ -1,9 +1,11 @@
 """bench_joins.py [RECORDS] [JOIN...] - what a record costs each join when its three keys hold ten times as much.
 
 Each join is a backfill from two files whose rows are in random order of time, so its keys hold the whole input. It runs with
-RECORDS left values (20,000 by default) and with ten times as many, and a quarter as many right values. The figure is the
+RECORDS left values (30,000 by default) and with ten times as many, and a quarter as many right values. The figure is the
 processor time of all processes, less that of a run with a few records. The exit status is 1 if a record of the larger input costs
-more than 1.5 times as much, or if the number of results is wrong. `holdfast` and `holdfastd` must be in PATH."""
+more than 1.5 times as much, or if the number of results is wrong. `holdfast` and `holdfastd` must be in PATH.
+
+A run that ends before its first flush never pays for the state on the node, so a much smaller input overstates the growth."""
 
 import os
 import random
@@ -88,7 +90,7 @@ def seconds(join: str, records: int) -> float:
 
 
 def main() -> None:
-    records, growths = int(sys.argv[1]) if sys.argv[1:] else 20_000, []
+    records, growths = int(sys.argv[1]) if sys.argv[1:] else 30_000, []
     start = seconds("table", FEW)
     for join in sys.argv[2:] or JOINS:
         small, large = ((seconds(join, count) - start) / (count + count // 4) * 1e6 for count in (records, 10 * records))

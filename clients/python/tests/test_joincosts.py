@@ -134,6 +134,18 @@ def test_each_pair_of_an_as_of_join_gets_a_row_of_its_own():
     assert test.output() == [1] * 5
 
 
+@pytest.mark.parametrize("strict", [False, True])
+def test_a_table_join_releases_a_hot_key_in_blocks(strict, monkeypatch):
+    sizes, take = [], Values.take_some
+    monkeypatch.setattr("holdfast.orderedmap.BLOCK", 8)
+    monkeypatch.setattr(Values, "take_some", lambda self: (taken := take(self), sizes.append(len(taken)))[0])
+    test = StreamTest(JOINS["table"], configure=lambda env: strict and env.enable_strict_time())
+    send_batch(test, "a", [(1 + n * 7 % 100, Event(key, n * 7 % 100)) for n in range(100) for key in "xy"])
+    test.send(Event("x", -1), Event("y", -2), at=1, to="b")
+    assert test.output() == [(n, row) for row in (-1, -2) for n in range(100)]
+    assert max(sizes) <= 8 and not test.timers("x") and not test.state("x")["left-values"]
+
+
 class Stored:
     """The values of one key, and the map that a node makes of their flushes."""
 
