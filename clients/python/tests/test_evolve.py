@@ -168,7 +168,7 @@ def test_what_no_longer_fits_is_said(caplog):
     number = dataclass("Line", ("sku", int))
     assert [read_by(Line, Line("a7"), number), read_by(Line, Line("a7"), number)] == [number("a7")] * 2
     assert [record.getMessage() for record in caplog.records] == ["state 'profile': its type says int, which 'a7' does not match; it stays as it is"] * 2
-    with pytest.raises(StateError, match=r"state 'profile': 'blue' is no Color \(at the key 'k'\)"):
+    with pytest.raises(StateError, match=r"state 'profile': 'blue' is not a valid Color \(at the key 'k'\)"):
         read_by(dict, {"color": "blue"}, dataclass("Line", ("color", Color)))
 
 
