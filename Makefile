@@ -416,7 +416,7 @@ bench-windows: build-bench ## windows of a minute and of an hour over a real Kaf
 	scripts/bench-kafka.sh count --peers job,minutes,hours $(WINDOWS_ARGS)
 	bin/holdfast bench timers --rounds 1
 
-# Flags and groups of bench-nexmark; `make bench-nexmark NEXMARK_ARGS='-rounds 1 go,loop/five/400000'` is one to try.
+# Flags and groups of bench-nexmark; `make bench-nexmark NEXMARK_ARGS='-rounds 1 -steady 0 go,loop/five/400000'` is one to try.
 NEXMARK_ARGS ?=
 .PHONY: bench-nexmark
 bench-nexmark: ## queries over auction events in JSON in four languages, beside Flink (FLINK_LIB), Quix Streams and Bytewax: hours

@@ -74,7 +74,7 @@ const (
 	fiveRows = "map,sliding,sessions,last,join"
 	heapRows = fiveRows + ",sliding:2,join:2"
 	// headlineRows are the rows over which geometric means are taken. Each has an exchange, and half of them run on rocksdb.
-	headlineRows = "sliding:2,sessions:rocksdb:2,last:rocksdb:2,join:2,interval:rocksdb:2,table:rocksdb:2,as-of:2,sessions:2:workers"
+	headlineRows = "sliding:2,sessions:rocksdb:2,last:rocksdb:2,join:rocksdb:2,interval:2,table:rocksdb:2,as-of:2,join:2:workers"
 )
 
 // rowSets are names for several rows.
