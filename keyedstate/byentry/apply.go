@@ -208,7 +208,12 @@ func (t *translation) op(out *keyedstate.Section, p *place, k *kept, op byte, op
 			if err != nil {
 				return fmt.Errorf("%w: %w", keyedstate.ErrMalformed, err)
 			}
-			add(out, op, p.rowOf(nil, keyedstate.RowEntry, which), operand[:len(operand)-len(rest)])
+			row := p.rowOf(nil, keyedstate.RowEntry, which)
+			if hasOwnRow(which) {
+				add(out, keyedstate.OpDelete, row, nil)
+			} else {
+				add(out, op, row, operand[:len(operand)-len(rest)])
+			}
 			operand = rest
 		}
 		return nil
@@ -274,11 +279,19 @@ func putEntries(out *keyedstate.Section, p *place, entries []byte, written func(
 		}
 		row := p.rowOf(nil, keyedstate.RowEntry, e.Key)
 		written(row)
-		add(out, keyedstate.OpMapPut, row, e.Raw)
+		if hasOwnRow(e.Key) {
+			add(out, keyedstate.OpPut, row, e.Raw)
+		} else {
+			add(out, keyedstate.OpMapPut, row, e.Raw)
+		}
 		entries = rest
 	}
 	return nil
 }
+
+// hasOwnRow reports whether no other entry of a map can share the row of this key. The store can then replace or delete the row without
+// reading it. Longer keys are hashed, and may collide.
+func hasOwnRow(key []byte) bool { return len(key) <= longestWhich }
 
 // remove deletes all rows of a list or map.
 func (t *translation) remove(out *keyedstate.Section, p *place, k *kept) error {
